@@ -64,6 +64,7 @@ export class EtcdClient {
     const bytes = method.request.encode(request);
     const endsAt = call.isEndless === true ? Infinity : platform.elapsed() + this.#timeoutMs;
     const firstMs = Math.min(ATTEMPT_MS, this.#timeoutMs * ATTEMPT_PART);
+    let reason: Error | undefined;
     for (let attempt = 1; ; attempt++) {
       const node = this.#node;
       const limitMs = Math.max(RETRY_MS, Math.min(firstMs * attempt, ATTEMPT_MS_MAX, endsAt - platform.elapsed()));
@@ -77,9 +78,11 @@ export class EtcdClient {
         call.isUncertain ||= mayBeExecuted(failure);
         if (call.signal.aborted) throw new MemoirError('StoreClosed', 'the connection to etcd was closed');
       }
+      // The last attempt may have too little time for an answer. What an earlier one has found out says more.
+      if (reason === undefined || !(failure instanceof NoAnswer)) reason = failure;
       // Unless another call that failed has already moved on.
       if (this.#node === node) this.#node++;
-      if (platform.elapsed() + RETRY_MS >= endsAt) throw this.#giveUp(failure);
+      if (platform.elapsed() + RETRY_MS >= endsAt) throw this.#giveUp(reason);
       await platform.wait(RETRY_MS, call.signal);
     }
   }
@@ -132,7 +135,7 @@ export class EtcdClient {
       if (this.#isSignedOut(error) && this.#token === token) this.#token = undefined;
       if (signal.aborted || error instanceof GrpcError) throw error;
       this.#grpc.disconnect(url);
-      throw ending.aborted ? new Error(`no answer within ${Math.round(limitMs)} ms`) : error;
+      throw ending.aborted ? new NoAnswer(`no answer within ${Math.round(limitMs)} ms`) : error;
     } finally {
       clearTimeout(timer);
       stopListening();
@@ -203,6 +206,8 @@ export class EtcdClient {
     return new MemoirError('LogRefused', `${message}: check that most of its nodes run`, { cause });
   }
 }
+
+class NoAnswer extends Error {}
 
 /** Whether a failed attempt may have been executed, or still be. */
 function mayBeExecuted(failure: Error): boolean {

@@ -64,7 +64,7 @@ it('checks the certificates of the nodes', async () => {
   const following = blocksOf(store.follow(1, new AbortController().signal), 20);
   await fill(store, 20);
   expect(await following).toEqual(filled(1, 20));
-  const distrusting = open({ endpoints: secure.urls, timeoutMs: 500 });
+  const distrusting = open({ endpoints: secure.urls, timeoutMs: 2_000 });
   const refused = { code: 'LogRefused', message: expect.stringContaining('certificate') };
   await expect(distrusting.range()).rejects.toMatchObject(refused);
 });
@@ -102,7 +102,7 @@ it('is the user that its certificate names', async () => {
   expect(await ask('auth/user/grant', { user: 'root', role: 'root' })).toBe(200);
   expect(await ask('auth/enable', {})).toBe(200);
   await fill(open({ endpoints: strict.urls, tls }), 5);
-  const unknown = open({ endpoints: strict.urls, tls: { ca: node.cert }, timeoutMs: 500 });
+  const unknown = open({ endpoints: strict.urls, tls: { ca: node.cert }, timeoutMs: 2_000 });
   await expect(unknown.range()).rejects.toThrow(/check tls.cert/);
   const other = open({ endpoints: strict.urls, tls: { ca: node.cert, cert: node.cert, key: node.key } });
   await expect(other.append(6, bytesOf('block'))).rejects.toMatchObject({ code: 'LogRefused' });

@@ -3,21 +3,23 @@ import { createServer as createHttp1Server } from 'node:http';
 import { createServer as createTcpServer, type AddressInfo } from 'node:net';
 import { inspect } from 'node:util';
 
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { AUTHENTICATE, RANGE, TRANSACTION, WATCH, type EtcdMethod } from '../../../../src/log/etcd/etcd-api.js';
 import { EtcdBlockStore, type EtcdOptions } from '../../../../src/log/etcd/etcd-block-store.js';
+import { platform } from '../../../../src/platform/platform.js';
 import { blocksOf, bytesOf } from '../../../support/block-store-contract.js';
 
 /**
  * What a node answers to the next call of a method: messages, an error, nothing, or refusals of this call and the later
- * ones on its connection.
+ * ones on its connection. A function is called instead of an answer.
  */
 type Answer =
   | readonly object[]
   | { readonly code: number; readonly message: string; readonly isRaw?: boolean }
   | 'silence'
-  | 'refusals';
+  | 'refusals'
+  | (() => void);
 
 type Method = EtcdMethod<object, object>;
 
@@ -32,6 +34,7 @@ const block = (index: number, text: string): object => {
 
 function respond(stream: ServerHttp2Stream, method: Method, answer: Exclude<Answer, 'refusals'>): void {
   if (answer === 'silence') return;
+  if (typeof answer === 'function') return answer();
   const headers = { 'content-type': 'application/grpc' };
   if ('code' in answer) {
     const { code, message, isRaw } = answer;
@@ -74,6 +77,14 @@ async function node(...answers: readonly (readonly [Method, readonly Answer[]])[
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
+/** Makes the time limit of a call pass during its first attempt, which itself can take as long as it needs. */
+function allowOneAttempt(): void {
+  let reads = 0;
+  // The call reads the time when it begins, and before and after each attempt.
+  const elapsed = vi.spyOn(platform, 'elapsed').mockImplementation(() => (++reads <= 2 ? 0 : 1e6));
+  onTestFinished(() => elapsed.mockRestore());
+}
+
 function open(endpoints: readonly string[], options: Partial<EtcdOptions> = {}): EtcdBlockStore {
   const store = new EtcdBlockStore({ name: 'log', endpoints, ...options });
   onTestFinished(() => store.close());
@@ -92,9 +103,8 @@ describe('a block store in etcd', () => {
   it('does not claim to know the outcome of an append without an answer', async () => {
     const store = open([await node([TRANSACTION, ['silence']])], { timeoutMs: 100 });
     await expect(store.append(1, bytesOf('block'))).rejects.toMatchObject({ code: 'OutcomeUnknown' });
-    const closed = open([await node([TRANSACTION, ['silence']])]);
+    const closed = open([await node([TRANSACTION, [() => void closed.close()]])]);
     const appending = closed.append(1, bytesOf('block'));
-    setTimeout(() => void closed.close(), 50);
     await expect(appending).rejects.toMatchObject({ code: 'OutcomeUnknown' });
     await expect(closed.range()).rejects.toMatchObject({ code: 'StoreClosed' });
   });
@@ -108,7 +118,7 @@ describe('a block store in etcd', () => {
 
   /** Each store begins with a random node. */
   const several = async (endpoints: readonly string[], use: (store: EtcdBlockStore) => Promise<void>) => {
-    await Promise.all(Array.from({ length: 10 }, () => use(open(endpoints, { timeoutMs: 1_000 }))));
+    await Promise.all(Array.from({ length: 10 }, () => use(open(endpoints, { timeoutMs: 2_000 }))));
   };
 
   it.each([
@@ -128,7 +138,7 @@ describe('a block store in etcd', () => {
 
   it('uses a new connection when a call fails', async () => {
     const url = await node([RANGE, ['refusals', empty]]);
-    const store = open([url], { timeoutMs: 1_000 });
+    const store = open([url], { timeoutMs: 5_000 });
     expect(await store.range()).toEqual({ first: 1, last: 0 });
   });
 
@@ -153,6 +163,12 @@ describe('a block store in etcd', () => {
     for (let i = 0; i < 2; i++) expect(await store.get('name')).toBe(undefined);
   });
 
+  it('says why a node was not available, even if the last attempt had no answer', async () => {
+    const url = await node([RANGE, [{ code: 14, message: 'etcdserver: no leader' }, 'silence']]);
+    const refused = { code: 'LogRefused', message: expect.stringContaining('no leader') };
+    await expect(open([url], { timeoutMs: 1_000 }).range()).rejects.toMatchObject(refused);
+  });
+
   it('shows the message of a refusal, even if its encoding is invalid', async () => {
     const url = await node([RANGE, [{ code: 3, message: '100% wrong', isRaw: true }]]);
     await expect(open([url]).range()).rejects.toMatchObject({ message: expect.stringContaining('100% wrong') });
@@ -166,14 +182,16 @@ describe('a block store in etcd', () => {
     onTestFinished(() => void server.close());
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const refused = { code: 'LogRefused', message: expect.stringMatching(message) };
-    await expect(open([url], { timeoutMs: 10 }).range()).rejects.toMatchObject(refused);
+    allowOneAttempt();
+    await expect(open([url]).range()).rejects.toMatchObject(refused);
   });
 
   it('knows that a block was not stored if there was no connection', async () => {
     const server = createTcpServer((socket) => void socket.on('error', () => undefined).end('no TLS'));
     await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve));
     onTestFinished(() => void server.close());
-    const store = open([`https://127.0.0.1:${(server.address() as AddressInfo).port}`], { timeoutMs: 10 });
+    const store = open([`https://127.0.0.1:${(server.address() as AddressInfo).port}`]);
+    allowOneAttempt();
     await expect(store.append(1, bytesOf('block'))).rejects.toMatchObject({
       ...{ code: 'LogRefused', message: expect.stringContaining('does not use TLS') },
     });
@@ -189,7 +207,8 @@ describe('a block store in etcd', () => {
 
   it('does not show passwords in errors', async () => {
     const url = await node([AUTHENTICATE, [{ code: 14, message: 'no leader' }]]);
-    const store = open([url], { username: 'app', password: 'secret', timeoutMs: 10 });
+    const store = open([url], { username: 'app', password: 'secret' });
+    allowOneAttempt();
     const error: unknown = await store.range().catch((reason: unknown) => reason);
     expect(error).toMatchObject({ code: 'LogRefused', message: expect.stringContaining('no leader') });
     expect(inspect(error, { depth: null })).not.toContain('secret');
