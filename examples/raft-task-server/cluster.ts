@@ -93,10 +93,10 @@ export class Cluster {
   }
 
   /** Sends a request to a node, which may redirect it to the leader. */
-  async ask(name: Name, path: string, input?: unknown): Promise<Response> {
+  async ask(name: Name, path: string, input?: unknown, timeoutMs = 8000): Promise<Response> {
     const init = input === undefined ? {} : { method: 'POST', body: JSON.stringify(input) };
     const url = `http://${this.#places[name]!.http}${path}`;
-    const response = await fetch(url, { ...init, signal: AbortSignal.timeout(8000) });
+    const response = await fetch(url, { ...init, signal: AbortSignal.timeout(timeoutMs) });
     return { status: response.status, body: (await response.json()) as Response['body'] };
   }
 

@@ -10,7 +10,8 @@ import { join } from 'node:path';
 
 import { buildRaftd, Cluster, NAMES } from './cluster.js';
 
-const PORT = 48_100;
+/** Linux gives ports from 32768 on to outgoing connections. */
+const PORT = 18_100;
 
 /** Runs the demo; `say` receives each line of output. */
 async function runDemo(cluster: Cluster, say: (line: string) => void): Promise<void> {

@@ -12,9 +12,12 @@ import { buildRaftd, Cluster, NAMES, type Name, type Response } from '../../../.
 // Tests the example with three nodes of hashicorp/raft. Each node is a Go process for Raft and a Node process for the
 // state machine.
 
-const PORT = 48_200;
+/** Linux gives ports from 32768 on to outgoing connections. */
+const PORT = 18_200;
 /** The longest time without a leader that accepts commands. */
 const RECOVERY_MS = 60_000;
+/** Writers ask the next node after this time: one that is suspended accepts connections, but does not answer. */
+const ANSWER_MS = 2000;
 
 const dir = mkdtempSync(join(tmpdir(), 'raft-'));
 let cluster: Cluster;
@@ -63,7 +66,7 @@ class Writers {
     for (let n = 0; !this.#isStopped; n++) {
       const title = `job ${writer}-${n}`;
       const response = await cluster
-        .ask(NAMES[(writer + n) % 3]!, '/commands/start', { definition: 'job', title })
+        .ask(NAMES[(writer + n) % 3]!, '/commands/start', { definition: 'job', title }, ANSWER_MS)
         .catch(() => undefined);
       const { index, value } = (response?.body ?? {}) as { readonly index?: number; readonly value?: string };
       if (response?.status === 200) this.acknowledged.set(title, { id: value!, index: index! });
