@@ -12,6 +12,7 @@ import {
   type View,
 } from '../../src/index.js';
 import { MemoryLog } from '../../src/log/memory/memory-log.js';
+import { idle } from './background-work.js';
 
 export const Item = t.intersection([t.strict({ id: t.string, n: t.number }), t.partial({ note: t.string })]);
 export const tables = {
@@ -32,11 +33,6 @@ export function fill(store: Items, count: number): void {
     const n = store.head + 1;
     store.transact((tx) => tx.items.put({ id: `i${n % 10}`, n }));
   }
-}
-
-/** Waits until checkpoints are written. */
-export async function idle(): Promise<void> {
-  for (let i = 0; i < 20; i++) await new Promise<void>((resolve) => void setTimeout(resolve, 0));
 }
 
 export async function filled(history: HistoryOptions, more?: Partial<StoreOptions<typeof tables>>, count = 100) {

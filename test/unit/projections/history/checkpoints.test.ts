@@ -2,7 +2,8 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { avro } from '../../../../src/avro.js';
 import { openStore, table, type HistoryOptions } from '../../../../src/index.js';
-import { batchesRead, fill, filled, idle, Item, numbers, open, wanted } from '../../../support/history-window.js';
+import { idle } from '../../../support/background-work.js';
+import { batchesRead, fill, filled, Item, numbers, open, wanted } from '../../../support/history-window.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { pauseBetweenSlices, runNextSlices } from '../../../support/time-slices.js';
 
@@ -66,7 +67,7 @@ describe('the history option', () => {
       for (let i = 0; i < 12_000; i++) tx.counts.put({ id: `c${i}`, n: 0n });
     });
     fill(store, 33_000);
-    await vi.waitFor(() => expect(store.stats().history.from).toBe(32_996), { timeout: 5000 });
+    await expect.poll(() => store.stats().history.from).toBe(32_996);
     // The first checkpoint was due before there were rows.
     expect(store.stats().history).toMatchObject({ checkpoints: 2 });
     expect(batchesRead(() => store.asOf(10_001))).toBe(1);
@@ -139,7 +140,7 @@ describe('the history option', () => {
     await first.close();
     const history = { batches: 5, checkpointEvery: 10 };
     const store = await openStore({ tables: items, log: medium.plan(), history });
-    await vi.waitFor(() => expect(store.stats().history).toMatchObject({ from: 55, checkpoints: 3 }));
+    await expect.poll(() => store.stats().history).toMatchObject({ from: 55, checkpoints: 3 });
     expect(store.stats().tables.items.past).toBe(5);
     const all = Array.from({ length: 61 }, (_, n) => n);
     expect(all.map((offset) => store.asOf(offset).items.get('a')?.n ?? 0)).toEqual(all);

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 
 import { avro } from '../../../../src/avro.js';
 import { createStore, date, json, openStore, table } from '../../../../src/index.js';
-import { batchesRead, fill, filled, idle, Item, numbers, refused, wanted } from '../../../support/history-window.js';
+import { idle } from '../../../support/background-work.js';
+import { batchesRead, fill, filled, Item, numbers, refused, wanted } from '../../../support/history-window.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 
 describe('a state older than history.batches', () => {
