@@ -9,6 +9,9 @@ const root = import.meta.dirname;
 /** How many times the usual number of runs each property gets: `MEMOIR_RUNS=1000` is ten times 100. */
 const effort = Math.max(1, Number(process.env['MEMOIR_RUNS'] ?? 100) / 100);
 
+/** Whether each property test has the same seed every time: see test/support/runs.ts. */
+const hasUsualSeed = (process.env['MEMOIR_RUNS'] ?? process.env['MEMOIR_SEED']) === undefined;
+
 /** Test files that take seconds, or count timers. `npm run test:slow` runs each with a fresh process state. */
 const slow = [
   'background-encoder',
@@ -40,9 +43,10 @@ const slow = [
   'state-reconstruction',
   'statistics',
   'stats',
+  'studio',
   'type-budget',
   'watch',
-].flatMap((name) => [`test/${name}.test.ts`, `test/unit/**/${name}.test.ts`]);
+].flatMap((name) => [`test/${name}.test.ts`, `test/unit/**/${name}.test.ts`, `cli/test/${name}.test.ts`]);
 
 /** The tests in a folder that reach no `node:` module, not even through what they import: they run anywhere. */
 function portable(folder: string): string[] {
@@ -83,6 +87,10 @@ const generating = ['**/*-avro.property.test.ts'];
 /** Chromium has the same JavaScript engine as Node, so what matters is the platform and the bytes. */
 const browserTests = ['test/unit/codecs', 'test/property/codecs', 'test/property/store'].flatMap(portable);
 
+const unitTests = ['test/*.test.ts', 'test/unit/**/*.test.ts'];
+const propertyTests = ['test/property/**/*.test.ts'];
+const cliTests = ['cli/test/**/*.test.ts'];
+
 type Options = NonNullable<Exclude<TestProjectConfiguration, string | Function | Promise<unknown>>['test']>;
 
 const project = (name: string, options: Options): TestProjectConfiguration => ({
@@ -112,28 +120,43 @@ export default defineConfig({
   optimizeDeps: { include: ['fast-check', 'fp-ts', 'io-ts', 'rxjs'] },
   test: {
     maxWorkers: 2,
+    // Projects, and later runs, share the files that Vite has transformed.
+    experimental: { fsModuleCache: true },
+    // A busy machine can stop a process for more than a second, which is the usual limit.
+    expect: { poll: { interval: 10, timeout: 8_000 } },
     projects: [
-      project('unit', {
-        include: ['test/*.test.ts', 'test/unit/**/*.test.ts'],
+      // The three projects after this one in the same processes: each new process takes seconds to load the sources.
+      project('quick', {
+        include: [...unitTests, ...propertyTests, ...cliTests],
         exclude: slow,
         isolate: false,
-        setupFiles: ['test/support/check-stores.ts'],
+        globalSetup: ['test/support/build-inspector-page.ts'],
+        setupFiles: ['test/support/runs.ts', 'test/support/check-stores.ts', 'test/support/check-waits.ts'],
+        testTimeout: 60_000 * effort,
+      }),
+      project('unit', {
+        include: unitTests,
+        exclude: slow,
+        isolate: false,
+        setupFiles: ['test/support/check-stores.ts', 'test/support/check-waits.ts'],
         testTimeout: 10_000,
       }),
       project('slow', {
         include: slow,
+        globalSetup: ['test/support/build-inspector-page.ts'],
         setupFiles: ['test/support/check-stores.ts'],
         testTimeout: 60_000,
         hookTimeout: 60_000, // large stores take long to check
       }),
       project('property', {
-        include: ['test/property/**/*.test.ts'],
+        include: propertyTests,
         isolate: false,
-        setupFiles: ['test/support/runs.ts', 'test/support/check-stores.ts'],
+        setupFiles: ['test/support/runs.ts', 'test/support/check-stores.ts', 'test/support/check-waits.ts'],
         testTimeout: 60_000 * effort,
       }),
       project('cli', {
-        include: ['cli/test/**/*.test.ts'],
+        include: cliTests,
+        exclude: slow,
         isolate: false,
         globalSetup: ['test/support/build-inspector-page.ts'],
         testTimeout: 10_000,
@@ -145,7 +168,10 @@ export default defineConfig({
         include: portableTests,
         exclude: [...slow, ...generating],
         isolate: false,
-        setupFiles: ['test/support/no-code-generation.ts', 'test/support/runs.ts', 'test/support/check-stores.ts'],
+        setupFiles: ['no-code-generation', 'runs', 'check-stores', 'check-waits'].map(
+          (name) => `test/support/${name}.ts`,
+        ),
+        env: hasUsualSeed ? { MEMOIR_SEED: '2' } : {}, // other cases than those of the project `property`
         pool: 'forks', // worker threads refuse V8's flags
         execArgv: ['--disallow-code-generation-from-strings'],
         testTimeout: 60_000 * effort,

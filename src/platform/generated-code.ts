@@ -23,6 +23,22 @@ export function generate<A>(code: string, scope: Readonly<Record<string, unknown
   }
 }
 
+/** The functions of `generateShared`, by their code. */
+const shared = new Map<string, unknown>();
+
+/** A program that defines ever new tables should not fill the memory. */
+const SHARED_MAX = 1000;
+
+/**
+ * Like `generate`, but returns the same function for the same code, which V8 has then mostly optimised already: stores
+ * with the same tables share it. The scope must not depend on anything else.
+ */
+export function generateShared<A>(code: string, scope: Readonly<Record<string, unknown>>): A | undefined {
+  const known = shared.get(code) ?? generate(code, scope);
+  if (shared.size < SHARED_MAX) shared.set(code, known);
+  return known as A | undefined;
+}
+
 /** The values of a list by name, for `scope`: `{ a0: values[0], a1: values[1] … }`. */
 export function numbered(prefix: string, values: readonly unknown[]): Readonly<Record<string, unknown>> {
   return Object.fromEntries(values.map((value, i) => [`${prefix}${i}`, value]));

@@ -50,20 +50,26 @@ export const platform: Platform = {
 
 /** Creates ids of 32 random hexadecimal digits. Creates 128 at once, because each call of `crypto` is expensive. */
 function randomIds(): () => string {
-  const page = new Uint8Array(128 * 32);
+  const random = new Uint8Array(128 * 16);
+  const digits = new Uint16Array(random.length);
+  const decoder = new TextDecoder();
   let text = '';
   let at = 0;
   return () => {
     if (at === text.length) {
-      crypto.getRandomValues(page);
-      text = new TextDecoder().decode(page.map((byte) => HEX.charCodeAt(byte & 15)));
+      crypto.getRandomValues(random);
+      for (let i = 0; i < random.length; i++) digits[i] = HEX[random[i]!]!;
+      text = decoder.decode(digits);
       at = 0;
     }
     return text.slice(at, (at += 32));
   };
 }
 
-const HEX = '0123456789abcdef';
+const PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
+/** The two hexadecimal digits of each byte, in the two bytes of an element. */
+const HEX = new Uint16Array(Uint8Array.from(new TextEncoder().encode(PAIRS.join(''))).buffer);
 
 async function pause(): Promise<void> {
   await new Promise<void>((resolve) => {

@@ -102,7 +102,7 @@ export function createStoreParts({
   feed.add(views);
   const outbox = settings.outbox && new OutboxReader({ outbox: settings.outbox, log, feed, views });
   feed.add(new BackgroundEncoder({ log, codec: createSegmentCodec(written, development), elapsed, pause }));
-  const liveQueries = new LiveQueries({ engine, log, feed, views, subscribers, onError });
+  const liveQueries = new LiveQueries({ log, feed, views, subscribers, onError });
   const streams = new Streams({
     ...{ log, feed, subscribers, onError },
     known: { tables: tableNames, events: new Set(settings.events.keys()) },
@@ -170,7 +170,7 @@ function readTracker({
       const view = new PinnedView(engine, state, log.lineage, reads);
       return { view, facade: new classes.View(view) };
     };
-    return new ConflictCheck(engine, liveQueries.readsOf(query, open));
+    return new ConflictCheck(liveQueries.readsOf(query, open));
   };
 }
 

@@ -3,7 +3,7 @@ import type { EventDefinition } from '../codecs/definitions/event.js';
 import { ValueError } from '../codecs/bytes/value-error.js';
 import { isStackFull, checkStack } from '../platform/stack-guard.js';
 import { freezePlain, refuseHiddenData, sizeOf } from '../codecs/values/plain-data.js';
-import { TraversalLimits } from '../codecs/values/traversal-limits.js';
+import { blameDepth, TraversalLimits } from '../codecs/values/traversal-limits.js';
 import type { AnyEvent } from '../log/batch.js';
 import type { MemoryLog } from '../log/memory/memory-log.js';
 import { LoggedStream, streamEvent, type AnyStreamEvent } from '../log/streams/event-stream.js';
@@ -95,7 +95,7 @@ export class EmittedEvents {
         new TraversalLimits('EventInvalid', 'BatchTooLarge', limits.batchBytesMax / 8),
       ) as AnyEvent['data'];
     } catch (error) {
-      throw refusal(event, error);
+      throw refusal(event, blameDepth(error, given, 'EventInvalid'));
     }
   }
 
@@ -126,7 +126,8 @@ export function refusal(event: string, error: unknown): MemoirError {
   }
   const path = error.path.join('.');
   const code = error.code === 'BatchTooLarge' ? error.code : 'EventInvalid';
-  const fields: ErrorFields = { event, path };
+  const { cause } = error;
+  const fields: ErrorFields = { event, path, ...(cause !== undefined && { cause }) };
   return new MemoirError(code, `the data of ${event}: ${path === '' ? 'it' : path} ${error.message}`, fields);
 }
 

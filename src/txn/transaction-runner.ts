@@ -1,5 +1,4 @@
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
-import { checkStack } from '../platform/stack-guard.js';
 import { retainHiddenClass } from '../platform/v8-hidden-classes.js';
 import { toMemoirError } from '../codecs/bytes/value-error.js';
 import { copyPlain, freezePlain, isPlainObject } from '../codecs/values/plain-data.js';
@@ -264,7 +263,6 @@ export class TransactionRunner {
   #run<A>(work: (tx: OpenTransaction) => A, { id, meta }: BatchLabels, at = this.now()): A {
     const { engine, log, committer, limits, development } = this.#parts;
     const { lineage } = log;
-    checkStack(engine);
     engine.begin();
     const tx = new OpenTransaction({
       engine,

@@ -6,6 +6,7 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { randomSeed } from '../support/random-seed.js';
 import { runs } from '../support/runs.js';
 import { history, type History } from './history.js';
 import { Memdb } from './on-memdb.js';
@@ -60,11 +61,10 @@ describe('memoir and go-memdb', () => {
     },
   );
 
-  it('return the same results for new random histories', async () => {
-    const seed = Number(process.env['MEMOIR_SEED'] ?? Date.now() % 2 ** 31);
-    console.log(`the random seed is ${seed}; MEMOIR_SEED=${seed} repeats this run`);
+  it('return the same results for other random histories', async () => {
+    console.log(`the seed is ${randomSeed}; MEMOIR_SEED=${randomSeed} repeats this run`);
     const start = performance.now();
-    const { histories, operations } = await expectEqualResults(seed, runs(200));
+    const { histories, operations } = await expectEqualResults(randomSeed, runs(200));
     const seconds = (performance.now() - start) / 1000;
     console.log(`${histories} histories, ${operations} operations in ${seconds.toFixed(1)} s`);
   });

@@ -1,4 +1,4 @@
-import { docText, parse, type Parsed, type Source, walk } from './source.js';
+import { docText, parse, type Parsed, type Source } from './source.js';
 
 /** A fenced block of TypeScript in a document or in a TSDoc comment. */
 export interface DocBlock {
@@ -56,7 +56,7 @@ export interface Claim {
 
 export function claimsIn({ name, code }: DocBlock): Claim[] {
   const file = parse({ path: `${name}.ts`, text: code });
-  const calls = [...walk(file.root)].filter(
+  const calls = file.nodes.filter(
     (node) => node.type === 'CallExpression' && code.startsWith('console.log(', node.start),
   );
   return file.comments.flatMap((comment) => {

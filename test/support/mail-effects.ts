@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
 
 import { effects, table, type EffectContext, type EffectOptions } from '../../src/index.js';
+import { platform } from '../../src/platform/platform.js';
 
 // A store whose events send mails.
 
@@ -28,5 +29,9 @@ export function gate() {
 
 /** Lets everything happen that waits for no timer, in several turns of the event loop. */
 export const settle = async () => {
-  for (let turns = 0; turns < 5; turns++) await new Promise((resolve) => setTimeout(resolve, 1));
+  for (let turns = 0; turns < 5; turns++) {
+    await new Promise((resolve) => setTimeout(resolve, 1));
+    // On a busy machine, several timers can fire in one turn.
+    await platform.pause();
+  }
 };

@@ -13,13 +13,13 @@ import { readSchema } from '../../src/codecs/schema/store-schema.js';
 import { createStore, describeSchema, openStore, table, type Store, type DurableStore } from '../../src/index.js';
 import { fileLog } from '../../src/log-file.js';
 
-/**
- * Batches before the first measurement. The newest batches are kept as objects, and their number is constant by then.
- */
-const WARM_UP = 30_000;
-const BATCHES = 90_000;
+/** The log encodes this many batches together. */
+const SEGMENT = 1024;
+/** Batches before the first measurement. At the end of a segment, the same number of new ones is kept as objects. */
+const WARM_UP = 30 * SEGMENT;
+const BATCHES = 90 * SEGMENT;
 /** Transactions pending at a time. */
-const GROUP = 500;
+const GROUP = SEGMENT / 2;
 
 const Task = t.strict({
   id: t.string,
@@ -70,14 +70,16 @@ async function fill(store: AnyStore, from: number, to: number): Promise<void> {
     await Promise.all(group);
     await new Promise<void>((resolve) => void setTimeout(resolve, 0));
   }
-  const old = 1024 * (Math.floor(to / 1024) - 5);
+  const old = to - 4 * SEGMENT;
   while (store.batch(old) === store.batch(old)) await new Promise((resolve) => void setTimeout(resolve, 10));
 }
 
+// A snapshot that is being written would add its memory.
+const snapshotEvery = { batches: Infinity };
 const dir = mkdtempSync(join(tmpdir(), 'memoir-'));
 await measure(
   process.argv[2] === 'log'
-    ? () => openStore({ ...options, log: fileLog({ dir, fsync: 'never' }) })
+    ? () => openStore({ ...options, log: fileLog({ dir, fsync: 'never', snapshotEvery }) })
     : () => Promise.resolve(createStore({ ...options, codec: avro }) as unknown as AnyStore),
 );
 process.exit(0);

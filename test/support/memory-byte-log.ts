@@ -19,6 +19,8 @@ export class MemoryMedium {
   fault: WriteFault | undefined;
   /** Appends and resets wait for this promise. */
   gate: Promise<void> | undefined;
+  /** Whether a reset waits for `gate`. */
+  isResetBlocked = false;
   isOpen = false;
   /** Makes the open log report that a sync failed after it acknowledged the appends. */
   failSync: () => void = () => {};
@@ -92,7 +94,9 @@ class MemoryByteLog implements ByteLog {
   async begin({ lineage, offset, snapshot }: LogStart): Promise<void> {
     const medium = this.#medium;
     const bytes = await concat(snapshot);
+    medium.isResetBlocked = medium.gate !== undefined;
     await medium.gate;
+    medium.isResetBlocked = false;
     if (this.#failed) throw new MemoirError('LogRefused', 'it has failed');
     const { resetFault: fault } = medium;
     medium.resetFault = undefined;

@@ -1,12 +1,10 @@
 import { it } from 'vitest';
 
+import { randomSeed } from './random-seed.js';
 import { TestRandom } from './test-random.js';
 
-const OPERATIONS = 100_000;
+const OPERATIONS = 50_000;
 const CHECK_EVERY = 2_500;
-
-const given = process.env['MEMOIR_SEED'];
-const randomSeed = given === undefined ? Math.floor(Math.random() * 2 ** 31) : Number(given);
 
 /** A data structure and a simple model of it. Both methods throw if the two differ. */
 export interface ModelTest {

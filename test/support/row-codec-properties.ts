@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import * as t from 'io-ts';
 import { expect } from 'vitest';
 
 import type { ByteCodec } from '../../src/codecs/schema/byte-codec.js';
@@ -7,6 +8,7 @@ import { ByteWriter } from '../../src/codecs/bytes/byte-writer.js';
 import { writeCanonical } from '../../src/codecs/values/canonical-bytes.js';
 import type { Codec } from '../../src/codecs/values/codec.js';
 import { equalPlain } from '../../src/codecs/values/equality.js';
+import { toHex } from '../../src/codecs/bytes/hex.js';
 import { ValueError } from '../../src/codecs/bytes/value-error.js';
 import { normalizer } from '../../src/codecs/values/validate-and-copy.js';
 import { shapeOf } from '../../src/codecs/shapes/shape-from-codec.js';
@@ -131,6 +133,32 @@ export function checkBothEncodings(codec: ByteCodec): void {
     }),
     { numRuns: runs(200) },
   );
+}
+
+const Texts = t.intersection([
+  t.strict({ text: t.string, n: t.number, list: t.array(t.string), other: t.union([t.string, t.number]) }),
+  t.partial({ more: t.string, flag: t.boolean, m: t.number }),
+]);
+
+/** The same for strings of all lengths at which their encoding changes, in buffers that must grow. */
+export function checkBothEncodingsOfTexts(codec: ByteCodec): void {
+  const { write, writeWithCanonical } = codec.coder(shapeOf(Texts), 'tests');
+  for (const text of ['a', 'ü', '"'].flatMap((unit) =>
+    [0, 62, 63, 64, 1021, 1022, 1024, 9000].map((n) => unit.repeat(n)),
+  ))
+    for (const row of [
+      { text, n: 1.5, list: [text, 'b'], other: text },
+      { text, n: Number.NaN, list: [], other: 1, more: text, flag: true, m: text.length },
+    ]) {
+      const [to, canonical, both, bothCanonical] = Array.from({ length: 4 }, () => new ByteWriter(1));
+      for (let i = 0; i < 2; i++) {
+        write(row, to!);
+        writeCanonical(row, canonical!);
+        writeWithCanonical!(row, both!, bothCanonical!);
+      }
+      expect(toHex(both!.since(0))).toBe(toHex(to!.since(0)));
+      expect(toHex(bothCanonical!.since(0))).toBe(toHex(canonical!.since(0)));
+    }
 }
 
 /** Truncated or changed bytes decode to a row or fail with `Damaged`, and no byte after their end is read. */

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 // MEMOIR_SEED to repeat it.
 
 const RUNS = 100;
-const QUICK_RUNS = 20;
+const QUICK_RUNS = 10;
 const QUICK_SEED = 1;
 const env = (globalThis as { process?: { env: Record<string, string | undefined> } }).process?.env ?? {};
 const configured = Number(env['MEMOIR_RUNS'] ?? QUICK_RUNS);

@@ -126,6 +126,7 @@ export class SimulatedDisk implements Disk {
     rename: (from, to) => this.#rename(from, to),
     remove: (path) => this.#remove(path),
     identity: (path) => this.#identity(path),
+    exists: (path) => this.exists(path),
     syncDir: (path) => this.#syncDir(path),
   };
 
@@ -166,6 +167,10 @@ export class SimulatedDisk implements Disk {
   async identity(path: string): Promise<FileIdentity> {
     await Promise.resolve();
     return this.#identity(path);
+  }
+
+  exists(path: string): boolean {
+    return !this.#isDown && this.#visible.has(path);
   }
 
   async syncDir(path: string): Promise<void> {

@@ -36,6 +36,8 @@ export interface Export {
 
 export interface Parsed extends Source {
   readonly root: Node;
+  /** All nodes of the syntax tree, parents first. */
+  readonly nodes: readonly Node[];
   readonly imports: readonly Import[];
   readonly exports: readonly Export[];
   readonly comments: readonly { readonly text: string; readonly start: number; readonly end: number }[];
@@ -72,31 +74,31 @@ export function parse({ path, text }: Source): Parsed {
       exports.push({ name, local, kind, line, ...(from !== undefined && { from }) });
       if (from !== undefined) imports.push({ specifier: from, names: [local], typeOnly: entry.isType, line });
     }
-  for (const node of walk(root)) {
+  const nodes: Node[] = [];
+  addNodes(root, nodes);
+  for (const node of nodes) {
     if (node.type !== 'ImportExpression' && node.type !== 'TSImportType') continue;
     const specifier = (node['source'] as Node | undefined)?.['value'];
     if (typeof specifier !== 'string') continue;
     imports.push({ specifier, names: ['*'], typeOnly: node.type === 'TSImportType', line: lineOf(node.start) });
   }
   const texts = comments.map(({ value, start, end }) => ({ text: value, start, end }));
-  return { path, text, root, imports, exports, comments: texts, lineOf };
+  return { path, text, root, nodes, imports, exports, comments: texts, lineOf };
 }
 
 function importedName(entry: { readonly kind: string; readonly name?: string | null | undefined }): string {
   return entry.kind === 'Name' ? (entry.name ?? '*') : entry.kind === 'Default' ? 'default' : '*';
 }
 
-/** The node and all its descendants, parents first. */
-export function* walk(node: Node): Generator<Node> {
-  yield node;
-  for (const child of children(node)) yield* walk(child.node);
-}
-
-/** The direct children of a node, with the names of their fields. */
-export function* children(node: Node): Generator<{ readonly field: string; readonly node: Node }> {
-  for (const [field, value] of Object.entries(node))
-    for (const item of Array.isArray(value) ? (value as readonly unknown[]) : [value])
-      if (isNode(item)) yield { field, node: item };
+/** Adds a node and all its descendants, parents first. Not a generator: the repository has millions of nodes. */
+function addNodes(node: Node, to: Node[]): void {
+  to.push(node);
+  for (const field in node) {
+    const value = node[field];
+    if (Array.isArray(value)) {
+      for (const item of value) if (isNode(item)) addNodes(item, to);
+    } else if (isNode(value)) addNodes(value, to);
+  }
 }
 
 function isNode(value: unknown): value is Node {

@@ -1,7 +1,8 @@
+import * as t from 'io-ts';
 import { describe, expectTypeOf, it } from 'vitest';
 
 import { openControlSocket } from '../../src/control.js';
-import { openStore, undoStacks } from '../../src/index.js';
+import { openStore, table, undoStacks } from '../../src/index.js';
 import type {
   Appended,
   DurableStore,
@@ -58,6 +59,21 @@ describe('openStore with sync', () => {
   it('can be used as a store in memory', () => {
     expectTypeOf<SyncStore<S>>().toExtend<Store<S>>();
     expectTypeOf<SyncStore<S>['close']>().returns.toEqualTypeOf<Promise<void>>();
+  });
+
+  it('stays such a store when its tables and indexes change', async () => {
+    const notes = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+    const indexed = await sync.addIndex('tasks', 'urgent', ['priority']);
+    const changed = indexed.dropIndex('tasks', 'byQueue').addTable('notes', notes);
+    expectTypeOf(changed.saveSnapshot()).toEqualTypeOf<Promise<number>>();
+    expectTypeOf(changed.now().notes.get('a')).toEqualTypeOf<{ id: string } | undefined>();
+    changed.now().tasks.scan('urgent', { gte: [5] });
+    // @ts-expect-error it was dropped
+    changed.now().tasks.scan('byQueue');
+    const plain: Store<S> = sync;
+    expectTypeOf(plain.dropIndex('tasks', 'byQueue')).not.toHaveProperty('saveSnapshot');
+    // @ts-expect-error the rows have no such field
+    void sync.addIndex('tasks', 'byOwner', ['owner']);
   });
 
   it('refuses logs that processes share, and read-only stores', () => {

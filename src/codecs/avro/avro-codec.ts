@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 
 import type avsc from 'avsc';
 
-import type { ByteCodec, RowCoder, RowReader } from '../schema/byte-codec.js';
+import type { ByteCodec, RowReader } from '../schema/byte-codec.js';
 import type { ByteReader } from '../bytes/byte-reader.js';
 import type { ByteWriter } from '../bytes/byte-writer.js';
 import { ValueError } from '../bytes/value-error.js';
@@ -12,6 +12,7 @@ import { recordPrefetcher, type PrefetchRecords } from '../shapes/record-prefetc
 import { writeCanonical } from '../values/canonical-bytes.js';
 import { avscTypeOf } from './avsc-type.js';
 import { canonicalRowWriter, type WriteWithCanonical } from './canonical-row-writer.js';
+import { rowWriter, type Write } from './row-writer.js';
 
 /**
  * Encodes rows as Avro, which other Avro tools can read by the schema in the file's header. It takes half the size of
@@ -22,17 +23,28 @@ export const avro: ByteCodec = {
   name: 'avro',
   coder(shape, namespace) {
     const { type, schema } = avscTypeOf(shape, namespace, false);
-    const writeRow: RowCoder['write'] = (row, to) => write(type, row, to);
-    const coder = { schema, write: writeRow, read: rowReader(type) };
-    if (shape.kind !== 'record') return coder;
+    const writeByAvsc: Write = (row, to) => write(type, row, to);
+    const coder = { schema, read: rowReader(type) };
+    if (shape.kind !== 'record') return { ...coder, write: writeByAvsc };
+    // Compiled when they are first needed: most coders encode either batches or snapshots, or only read.
+    let writeRow: Write | undefined;
     let writeBoth: WriteWithCanonical | undefined;
     let prefetch: PrefetchRecords | undefined;
     return {
       ...coder,
+      write(row, to) {
+        writeRow ??= rowWriter(shape, fieldWriters(type)) ?? writeByAvsc;
+        const { at } = to;
+        try {
+          writeRow(row, to);
+        } catch (error) {
+          to.at = at;
+          throw error;
+        }
+      },
       prefetch: (rows) => (prefetch ??= recordPrefetcher(shape))(rows),
       writeWithCanonical(row, to, canonical) {
-        // Compiled when it is first needed: most coders encode batches, not snapshots.
-        writeBoth ??= canonicalRowWriter(shape, fieldWriters(type)) ?? writeSeparately(writeRow);
+        writeBoth ??= canonicalRowWriter(shape, fieldWriters(type)) ?? writeSeparately(writeByAvsc);
         const { at } = to;
         try {
           writeBoth(row, to, canonical);
@@ -49,7 +61,7 @@ export const avro: ByteCodec = {
   },
 };
 
-function writeSeparately(writeRow: RowCoder['write']): WriteWithCanonical {
+function writeSeparately(writeRow: Write): WriteWithCanonical {
   return (row, to, canonical) => {
     writeRow(row, to);
     writeCanonical(row, canonical);
@@ -57,7 +69,7 @@ function writeSeparately(writeRow: RowCoder['write']): WriteWithCanonical {
 }
 
 /** Functions that write the fields of a record by avsc. */
-function fieldWriters(type: avsc.Type): readonly RowCoder['write'][] {
+function fieldWriters(type: avsc.Type): readonly Write[] {
   const { fields } = type as avsc.types.RecordType;
   return fields.map((field) => (value, to) => write(field.type, value, to));
 }

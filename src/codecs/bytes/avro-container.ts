@@ -1,5 +1,5 @@
 import { ByteReader } from './byte-reader.js';
-import { ByteWriter } from './byte-writer.js';
+import { ByteWriter, LONG_BYTES_MAX } from './byte-writer.js';
 import { ValueError } from './value-error.js';
 import { hash128 } from './hash128.js';
 
@@ -56,18 +56,26 @@ export function containerHead(
   return { bytes: to.since(0), sync };
 }
 
+/** The most bytes of a block beside its objects: two numbers and the sync marker. */
+export const BLOCK_OVERHEAD_BYTES_MAX = 2 * LONG_BYTES_MAX + SYNC_BYTES;
+
+/** Appends the beginning of a block, which the objects and the sync marker must follow. */
+export function beginBlock(to: ByteWriter, count: number, size: number): void {
+  to.long(count);
+  to.long(size);
+}
+
 /** Appends a block of `count` objects. */
 export function writeBlock(to: ByteWriter, count: number, data: Uint8Array, sync: Uint8Array): void {
-  to.long(count);
-  to.counted(data);
+  beginBlock(to, count, data.length);
+  to.fixed(data);
   to.fixed(sync);
 }
 
 /** Returns a block of `count` objects, as `writeBlock` does, in a buffer of exactly its size. */
 export function blockOf(count: number, data: Uint8Array, sync: Uint8Array): Uint8Array {
   const head = new ByteWriter(32);
-  head.long(count);
-  head.long(data.length);
+  beginBlock(head, count, data.length);
   const block = new Uint8Array(head.at + data.length + sync.length);
   block.set(head.bytes.subarray(0, head.at));
   block.set(data, head.at);

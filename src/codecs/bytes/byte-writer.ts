@@ -1,13 +1,13 @@
 const encoder = new TextEncoder();
 
 /** Lengths below this are encoded in one byte. */
-const SHORT = 64;
+export const SHORT = 64;
 
 /** Lengths below this are encoded in at most two bytes. */
 const TWO_BYTES = 8192;
 
-/** The most bytes that an encoded length takes. */
-const LENGTH_MAX = 10;
+/** The most bytes that an encoded integer takes. */
+export const LONG_BYTES_MAX = 10;
 
 /** The room for the length of a string that is written in parts: most need two bytes. */
 const ROOM = 2;
@@ -73,7 +73,7 @@ export class ByteWriter {
 
   /** Writes a safe integer as a zig-zag varint. */
   long(value: number): void {
-    this.reserve(LENGTH_MAX);
+    this.reserve(LONG_BYTES_MAX);
     // Fast path: one or two bytes.
     if (value >= 0 && value < TWO_BYTES && Math.floor(value) === value) {
       if (value >= SHORT) this.bytes[this.at++] = ((2 * value) & 0x7f) | 0x80;
@@ -101,11 +101,10 @@ export class ByteWriter {
 
   /** Writes the length in bytes and the UTF-8 of a well-formed string. */
   string(value: string): void {
-    const { length } = value;
-    this.reserve(1 + length);
-    if (length < SHORT && this.#ascii(value, this.at + 1)) {
-      this.bytes[this.at] = 2 * length;
-      this.at += 1 + length;
+    this.reserve(SHORT);
+    const end = writeShort(value, this.bytes, this.at);
+    if (end >= 0) {
+      this.at = end;
       return;
     }
     const start = this.beginString();
@@ -115,25 +114,14 @@ export class ByteWriter {
 
   /** Writes a string whose UTF-8 is in other bytes, between two offsets. */
   stringFrom(source: Uint8Array, start: number, end: number): void {
-    this.long(end - start);
-    this.copy(source, start, end);
-  }
-
-  /** Writes a range of other bytes, without a length. */
-  copy(source: Uint8Array, start: number, end: number): void {
-    const length = end - start;
-    if (length >= SHORT) return this.fixed(source.subarray(start, end));
-    this.reserve(length);
-    const { bytes, at } = this;
-    for (let i = 0; i < length; i++) bytes[at + i] = source[start + i]!;
-    this.at = at + length;
+    this.counted(source.subarray(start, end));
   }
 
   /** Writes the UTF-8 of a well-formed string, without a length. */
   text(value: string): void {
     const { length } = value;
     this.reserve(length);
-    if (length < SHORT && this.#ascii(value, this.at)) this.at += length;
+    if (length < SHORT && writeAscii(value, this.bytes, this.at)) this.at += length;
     else this.#encode(value);
   }
 
@@ -151,7 +139,7 @@ export class ByteWriter {
     const length = end - start - ROOM;
     const size = length < SHORT ? 1 : length < TWO_BYTES ? 2 : sizeOfLength(length);
     if (size !== ROOM) {
-      this.reserve(LENGTH_MAX);
+      this.reserve(LONG_BYTES_MAX);
       this.bytes.copyWithin(start + size, start + ROOM, end);
     }
     this.at = start;
@@ -165,21 +153,34 @@ export class ByteWriter {
     this.at += encoder.encodeInto(value, this.bytes.subarray(this.at)).written;
   }
 
-  /** Fast path for short ASCII strings, where a loop is faster than `encodeInto`. Returns false for other text. */
-  #ascii(value: string, at: number): boolean {
-    const { bytes } = this;
-    for (let i = 0; i < value.length; i++) {
-      const unit = value.charCodeAt(i);
-      if (unit > 0x7f) return false;
-      bytes[at + i] = unit;
-    }
-    return true;
-  }
-
   /** Returns a copy of what was written since an offset. */
   since(start: number): Uint8Array {
     return this.bytes.slice(start, this.at);
   }
+}
+
+/**
+ * Writes the length and the text of a short ASCII string, for which a loop is faster than `encodeInto`.
+ *
+ * @param bytes must have room for `SHORT` bytes
+ * @returns the offset behind it; −1 for another string
+ */
+export function writeShort(value: string, bytes: Uint8Array, at: number): number {
+  const { length } = value;
+  if (length >= SHORT || !writeAscii(value, bytes, at + 1)) return -1;
+  bytes[at] = 2 * length;
+  return at + 1 + length;
+}
+
+/** Returns false for text that is not ASCII; the bytes that it wrote are then meaningless. */
+function writeAscii(value: string, bytes: Uint8Array, at: number): boolean {
+  let all = 0;
+  for (let i = 0; i < value.length; i++) {
+    const unit = value.charCodeAt(i);
+    all |= unit;
+    bytes[at + i] = unit;
+  }
+  return all < 0x80;
 }
 
 /** The bytes that an encoded length takes. */

@@ -1,14 +1,19 @@
 /**
- * Returns code for generated functions that appends constant bytes to a `ByteWriter`, four at a time. It uses the
- * variables `at` and `view`. Up to three of the free bytes behind are overwritten.
- *
- * @param to the name of the variable that has the `ByteWriter`
+ * Returns code for generated functions that appends constant bytes to the `ByteWriter` in `to`, four at a time. It uses
+ * the variables `at` and `view`. Up to three of the free bytes behind are overwritten.
  */
-export function codeOfBytes(bytes: Uint8Array, to = 'to'): string {
+export function codeOfBytes(bytes: Uint8Array): string {
+  const reserve = `to.reserve(${(bytes.length + 3) & ~3}); view = to.view; at = to.at;`;
+  return `${reserve} ${codeOfWords(bytes, 'view', 'at')} to.at = at + ${bytes.length};`;
+}
+
+/** The same for a `DataView` that has enough room, at an offset; both are names of variables. */
+export function codeOfWords(bytes: Uint8Array, view: string, at: string): string {
   const padded = new Uint8Array((bytes.length + 3) & ~3);
   padded.set(bytes);
   const words = new DataView(padded.buffer);
-  let code = `${to}.reserve(${padded.length}); view = ${to}.view; at = ${to}.at;`;
-  for (let i = 0; i < padded.length; i += 4) code += ` view.setInt32(at + ${i}, ${words.getInt32(i, true)}, true);`;
-  return `${code} ${to}.at = at + ${bytes.length};`;
+  let code = '';
+  for (let i = 0; i < padded.length; i += 4)
+    code += `${view}.setInt32(${at} + ${i}, ${words.getInt32(i, true)}, true);`;
+  return code;
 }

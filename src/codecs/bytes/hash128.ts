@@ -1,10 +1,15 @@
+/** The bytes that are hashed at once. */
+export const BLOCK_BYTES = 16;
+
 /**
  * MurmurHash3_x86_128 by Austin Appleby (public domain): a 128-bit hash in 32-bit steps, which are fast in JavaScript.
  * It is not cryptographic: it detects accidental changes, not forgery.
  */
 export function hash128(bytes: Uint8Array, seed = 0): Uint8Array {
   const words = new Uint32Array(4);
-  hash128Into(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), bytes.length, words, seed);
+  const copy = new Uint8Array(bytes.length + BLOCK_BYTES);
+  copy.set(bytes);
+  hash128Into(new DataView(copy.buffer), bytes.length, words, seed);
   const out = new Uint8Array(16);
   const view = new DataView(out.buffer);
   for (let i = 0; i < 4; i++) view.setUint32(4 * i, words[i]!, true);
@@ -12,24 +17,26 @@ export function hash128(bytes: Uint8Array, seed = 0): Uint8Array {
 }
 
 /**
- * Hashes the first `length` bytes into four words, which are overwritten.
+ * Hashes the first `length` bytes into four words, which are overwritten. So are the next `BLOCK_BYTES` bytes: the last
+ * block is filled with zeros.
  *
  * The four lanes are variables, not an array: this is four times as fast (Node 20), and it runs for every row of a
  * snapshot.
  */
 export function hash128Into(bytes: DataView, length: number, words: Uint32Array, seed = 0): void {
-  const whole = length & ~15;
+  const whole = length & ~(BLOCK_BYTES - 1);
+  for (let i = 0; i < BLOCK_BYTES; i += 4) bytes.setInt32(length + i, 0);
   let [a, b, c, d] = [seed, seed, seed, seed];
-  for (let at = 0; at < whole; at += 16) {
+  for (let at = 0; at < whole; at += BLOCK_BYTES) {
     a = (Math.imul(rotate(a ^ first(bytes.getInt32(at, true)), 19) + b, 5) + 0x561ccd1b) | 0;
     b = (Math.imul(rotate(b ^ second(bytes.getInt32(at + 4, true)), 17) + c, 5) + 0x0bcaa747) | 0;
     c = (Math.imul(rotate(c ^ third(bytes.getInt32(at + 8, true)), 15) + d, 5) + 0x96cd1c35) | 0;
     d = (Math.imul(rotate(d ^ fourth(bytes.getInt32(at + 12, true)), 13) + a, 5) + 0x32ac3b17) | 0;
   }
-  a ^= first(tailAt(bytes, whole, length)) ^ length;
-  b ^= second(tailAt(bytes, whole + 4, length)) ^ length;
-  c ^= third(tailAt(bytes, whole + 8, length)) ^ length;
-  d ^= fourth(tailAt(bytes, whole + 12, length)) ^ length;
+  a ^= first(bytes.getInt32(whole, true)) ^ length;
+  b ^= second(bytes.getInt32(whole + 4, true)) ^ length;
+  c ^= third(bytes.getInt32(whole + 8, true)) ^ length;
+  d ^= fourth(bytes.getInt32(whole + 12, true)) ^ length;
   // Mix the lanes with each other, then the bits within each lane.
   a = (a + b + c + d) | 0;
   b = finalMix(b + a);
@@ -57,13 +64,6 @@ function third(word: number): number {
 
 function fourth(word: number): number {
   return Math.imul(rotate(Math.imul(word, 0xa1e38b93), 18), 0x239b961b);
-}
-
-/** The word at an offset, with zeros beyond the end. */
-function tailAt(bytes: DataView, at: number, length: number): number {
-  let word = 0;
-  for (let i = Math.min(at + 4, length) - 1; i >= at; i--) word = (word << 8) | bytes.getUint8(i);
-  return word;
 }
 
 function finalMix(word: number): number {

@@ -10,8 +10,9 @@ export class ValueError extends Error {
   constructor(
     readonly code: ErrorCode,
     message: string,
+    options?: ErrorOptions,
   ) {
-    super(message);
+    super(message, options);
   }
 }
 
@@ -21,7 +22,7 @@ export function atPath(error: unknown, segment: string | number, code: ErrorCode
   const wrapped =
     error instanceof ValueError
       ? error
-      : new ValueError(code, `cannot be read: ${show((error as Error | null)?.message)}`);
+      : new ValueError(code, `cannot be read: ${show((error as Error | null)?.message)}`, { cause: error });
   wrapped.path.unshift(segment);
   return wrapped;
 }
@@ -30,5 +31,9 @@ export function atPath(error: unknown, segment: string | number, code: ErrorCode
 export function toMemoirError(error: unknown, subject: string, fields: { readonly table?: string } = {}): unknown {
   if (!(error instanceof ValueError)) return error;
   const path = error.path.length > 12 ? [...error.path.slice(0, 8), '…'].join('.') : error.path.join('.');
-  return new MemoirError(error.code, `${subject}: ${path === '' ? 'it' : path} ${error.message}`, { ...fields, path });
+  const { cause } = error;
+  return new MemoirError(error.code, `${subject}: ${path === '' ? 'it' : path} ${error.message}`, {
+    ...{ ...fields, path },
+    ...(cause !== undefined && { cause }),
+  });
 }

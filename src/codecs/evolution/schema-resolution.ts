@@ -25,7 +25,12 @@ export class SchemaResolution {
   readonly #open = new Set<string>();
   #left = COMPARISONS_MAX;
 
-  constructor(writer: Shape, reader: Shape) {
+  /** @param isLossless true to report also what the reader's shape would lose, or could hold only after a conversion */
+  constructor(
+    writer: Shape,
+    reader: Shape,
+    readonly isLossless = false,
+  ) {
     this.writers = namedShapes(writer);
     this.readers = namedShapes(reader);
   }
@@ -47,7 +52,8 @@ export class SchemaResolution {
     if (from.kind === 'tuple' && to.kind === 'tuple') return this.#once(from, to, () => this.#items(from, to, path));
     if ((from.kind === 'list' || from.kind === 'map') && from.kind === to.kind)
       return this.faults(from.item, to.item, `${path}.item`);
-    return from.kind === to.kind || isPromotable(from.kind, to.kind)
+    const isReadable = this.isLossless ? from.kind === 'int' && to.kind === 'number' : isPromotable(from.kind, to.kind);
+    return from.kind === to.kind || isReadable
       ? []
       : [`${path}: was written as ${describe(from)}, which cannot be read as ${describe(to)}`];
   }
@@ -74,7 +80,9 @@ export class SchemaResolution {
   }
 
   #fields(from: RecordShape, to: RecordShape, path: string): string[] {
-    return to.fields.flatMap((field) => {
+    const kept = new Set(to.fields.map(({ name }) => name));
+    const lost = this.isLossless ? from.fields.filter(({ name }) => !kept.has(name)) : [];
+    const faults = to.fields.flatMap((field) => {
       const at = `${path}.${field.name}`;
       const written = writtenField(field, from);
       const isSpared = field.optional || field.fallback !== undefined;
@@ -83,6 +91,7 @@ export class SchemaResolution {
       const may = written.optional && !isSpared ? [`${at}: is required but may be missing in older rows`] : [];
       return [...may, ...this.faults(written.shape, field.shape, at)];
     });
+    return [...lost.map(({ name }) => `${path}.${name}: would be lost`), ...faults];
   }
 
   #items(from: TupleShape, to: TupleShape, path: string): string[] {

@@ -1,9 +1,15 @@
 import { generate, numbered } from '../../platform/generated-code.js';
-import type { ByteWriter } from '../bytes/byte-writer.js';
+import { SHORT, type ByteWriter } from '../bytes/byte-writer.js';
 import { codeOfBytes } from '../bytes/constant-bytes.js';
 import { TAG } from '../values/canonical-bytes.js';
-import { CANONICAL_SCOPE, codeOfCanonicalRecord, codeOfNumber, codeOfTexts } from '../values/canonical-record-code.js';
-import type { ValueCode } from '../values/canonical-record-code.js';
+import {
+  CANONICAL_SCOPE,
+  codeOfCanonicalCall,
+  codeOfCanonicalRecord,
+  codeOfNumber,
+  codeOfTexts,
+  type ValueCode,
+} from '../values/canonical-record-code.js';
 import { codeOfField, get } from '../values/field-copier.js';
 import { getOwn } from '../values/plain-data.js';
 import { writeJsonNumber, writeJsonString, writeStrings } from './json-scalars.js';
@@ -25,7 +31,13 @@ export function canonicalRecordWriter(fields: readonly JsonField[]): WriteWithCa
     if (write === writeStrings) return codeOfTexts(i);
     if (write !== writeJsonString) return undefined;
     const copy = `canonical.stringFrom(to.bytes, from${i}, end${i});`;
-    return { tag: TAG.string, rest: `if (from${i} < 0) canonical.string(item${i}); else ${copy}` };
+    const other = codeOfCanonicalCall(`if (from${i} < 0) canonical.string(item${i}); else ${copy}`);
+    const rest = `const length${i} = end${i} - from${i};
+      if (from${i} >= 0 && length${i} < ${SHORT}) {
+        into.setUint8(end, 2 * length${i});
+        end = copyBytes(from, from${i}, end${i}, into, end + 1);
+      } else { ${other} }`;
+    return { tag: TAG.string, rest };
   };
   const code = `(value, to, canonical) => {
     const start = to.at;

@@ -63,6 +63,11 @@ export function prefixInterval(parts: Key): KeyInterval {
   return { low: { parts, side: -1, isPrefix: false }, high: { parts, side: 1, isPrefix: false } };
 }
 
+/** The parts that all keys of an interval begin with; empty if that is not known. */
+export function commonParts({ low, high }: KeyInterval): Key {
+  return low.parts === high.parts && !low.isPrefix ? low.parts : FULL_RANGE.low.parts;
+}
+
 const OPTIONS = new Set(['prefix', 'startsWith', 'gt', 'gte', 'lt', 'lte', 'reverse', 'limit', 'filter']);
 
 /**

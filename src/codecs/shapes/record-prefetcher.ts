@@ -1,4 +1,4 @@
-import { generate } from '../../platform/generated-code.js';
+import { generateShared } from '../../platform/generated-code.js';
 import type { Shape } from './shape.js';
 
 /** Reads the memory of records. Returns a number without a meaning. */
@@ -21,5 +21,5 @@ export function recordPrefetcher(shape: Shape): PrefetchRecords {
     for (let i = 0; i < values.length; i++) { const value = values[i]; ${reads.join(' ')} }
     return sum;
   }`;
-  return generate<PrefetchRecords>(code, {}) ?? (() => 0);
+  return generateShared<PrefetchRecords>(code, {}) ?? (() => 0);
 }

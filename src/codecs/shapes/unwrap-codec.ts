@@ -54,8 +54,11 @@ export function unwrapCodec(outer: Codec, path: string): UnwrappedCodec {
 
 /** True for `t.Int`, also of another copy of io-ts. Other refinements may be named `Int`, so `is` is tried too. */
 function isInteger(codec: Codec, base: Codec): boolean {
-  return codec.name === 'Int' && tagged(base)?._tag === 'NumberType' && !codec.is(0.5);
+  return codec.name === 'Int' && tagged(base)?._tag === 'NumberType' && !NOT_INTEGERS.some((value) => codec.is(value));
 }
+
+/** Numbers that are no integers. `n => !(n % 1)` accepts the last two. */
+const NOT_INTEGERS = [0.5, Infinity, NaN];
 
 function whatOf(codec: Codec, path: string): CodecType {
   const fields = fieldsOf(codec);

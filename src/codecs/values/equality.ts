@@ -25,10 +25,11 @@ export function equalPlain(a: unknown, b: unknown): boolean {
     return a instanceof Uint8Array && b instanceof Uint8Array && a.length === b.length && a.every((x, i) => x === b[i]);
   if (a instanceof Map || a instanceof Set) return equalCollections(a, b);
   // Class instances can have hidden state, so two of them are equal only if they are identical.
-  return isPlainObject(a) && isPlainObject(b) && equalObjects(a, b);
+  return isPlainObject(a) && isPlainObject(b) && equalFields(a, b);
 }
 
-function equalObjects(a: Readonly<Record<string, unknown>>, b: Readonly<Record<string, unknown>>): boolean {
+/** Compares plain objects by structure. */
+export function equalFields(a: Readonly<Record<string, unknown>>, b: Readonly<Record<string, unknown>>): boolean {
   if (differPlainly(a, b)) return false;
   const names = Object.keys(a);
   if (names.length !== Object.keys(b).length) return false;

@@ -133,7 +133,8 @@ export function sizeOf(value: unknown): number {
   if (typeof value !== 'object' || value === null || value instanceof Date) return 8;
   if (value instanceof Uint8Array) return value.length;
   let size = 8;
-  if (Array.isArray(value)) for (const item of value) size += sizeOf(item);
+  // An index, since V8 does not know that it iterates over an array, and would allocate each step.
+  if (Array.isArray(value)) for (let i = 0; i < value.length; i++) size += sizeOf(value[i]);
   else {
     const row = value as Readonly<Record<string, unknown>>;
     for (const name in row) size += 8 + sizeOf(row[name]);

@@ -1,7 +1,7 @@
 import { ByteWriter } from '../bytes/byte-writer.js';
 import { writeCanonical } from './canonical-bytes.js';
 import { withUnknownFields } from './unknown-fields.js';
-import { hash128Into } from '../bytes/hash128.js';
+import { BLOCK_BYTES, hash128Into } from '../bytes/hash128.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -53,6 +53,7 @@ export class StateHash {
 
   /** Adds the entry that was begun. */
   end(sign: 1 | -1 = 1): void {
+    this.#bytes.reserve(BLOCK_BYTES);
     const { view, at } = this.#bytes;
     hash128Into(view, at, this.#hash);
     this.#addHash(sign);
@@ -94,12 +95,15 @@ export class StateHash {
   #addHash(sign: 1 | -1): void {
     const sums = this.#sum;
     const hash = this.#hash;
-    let carry = 0;
+    // To subtract a number, add its bitwise complement and 1. Integers of 32 bits are faster than floating point.
+    const flipped = sign === 1 ? 0 : -1;
+    let carry = sign === 1 ? 0 : 1;
     for (let i = 0; i < 4; i++) {
-      const sum = sums[i]! + sign * hash[i]! + carry;
-      // A typed array keeps the lower 32 bits.
+      const a = sums[i]! | 0;
+      const b = hash[i]! ^ flipped;
+      const sum = (a + b + carry) | 0;
       sums[i] = sum;
-      carry = sum < 0 ? -1 : sum < 0x1_0000_0000 ? 0 : 1;
+      carry = ((a & b) | ((a | b) & ~sum)) >>> 31;
     }
   }
 }

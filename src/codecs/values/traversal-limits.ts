@@ -1,4 +1,5 @@
 import type { ErrorCode } from '../../platform/errors.js';
+import { isStackFull } from '../../platform/stack-guard.js';
 import { retainHiddenClass } from '../../platform/v8-hidden-classes.js';
 import { ValueError } from '../bytes/value-error.js';
 
@@ -25,7 +26,7 @@ export class TraversalLimits {
 
   /** Enters an object. After an error the traversal is over, so `leave` need not be called then. */
   enter(): void {
-    if (++this.#depth > DEPTH_MAX) throw new ValueError(this.#code, `is nested deeper than ${DEPTH_MAX} or cyclic`);
+    if (++this.#depth > DEPTH_MAX) throw tooDeep(this.#code);
     if (++this.#objects > this.#objectsMax)
       throw new ValueError(
         this.#tooMany,
@@ -36,6 +37,33 @@ export class TraversalLimits {
   leave(): void {
     this.#depth--;
   }
+}
+
+function tooDeep(code: ErrorCode): ValueError {
+  return new ValueError(code, `is nested deeper than ${DEPTH_MAX} or cyclic`);
+}
+
+/**
+ * Returns the error to throw after a codec has refused data. If it overflowed the stack because they are nested too
+ * deeply, that is the reason: such data are refused however large the stack is.
+ */
+export function blameDepth(error: unknown, value: unknown, code: ErrorCode): unknown {
+  if (!isStackFull(error) || !isTooDeep(value)) return error;
+  const blamed = tooDeep(code);
+  if (error instanceof ValueError) for (const segment of error.path) blamed.path.push(segment);
+  return blamed;
+}
+
+/** Tells whether data are nested too deeply, without recursion. Looks at a limited number of values. */
+function isTooDeep(value: unknown): boolean {
+  const open = [{ item: value, depth: 1 }];
+  for (let visited = 0; visited < OBJECTS_MAX && open.length > 0; visited++) {
+    const { item, depth } = open.pop()!;
+    if (typeof item !== 'object' || item === null || item instanceof Date || item instanceof Uint8Array) continue;
+    if (depth > DEPTH_MAX) return true;
+    for (const inner of Object.values(item)) open.push({ item: inner, depth: depth + 1 });
+  }
+  return false;
 }
 
 retainHiddenClass(new TraversalLimits('RowInvalid'));

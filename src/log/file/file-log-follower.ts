@@ -2,6 +2,7 @@ import { ValueError } from '../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Entry, FollowedLog, ReadableSnapshotStore } from '../byte-log.js';
 import { equalBytes } from '../format/frame.js';
+import { contentsId } from './backup/contents-id.js';
 import { readShutdownMarker, type ShutdownMarker } from './recovery/shutdown-marker.js';
 import { toMemoirError, damagedError } from './files/file-errors.js';
 import { hasCode, listIfExists, type DiskFile } from './host/disk.js';
@@ -29,14 +30,27 @@ const POLL_INTERVAL_MS = 100;
 /** Bytes at the end of the last read block that are compared: they include the checksum of its last entry. */
 const TAIL_BYTES = 64;
 
+/** Differs from what `contentsId` returns for any log. */
+const UNKNOWN_CONTENTS = 'unknown';
+
 /** Segments with their first offsets, oldest first. */
 type Found = readonly (readonly [base: number, name: string])[];
 
 /** Opens a log for reading, without locking, repairing or changing it. @throws `Damaged`, `FormatUnknown` */
 export async function followFileLog(host: Host, dir: string): Promise<FollowedLog> {
-  const log = new FileFollower(host, (await host.disk.realPath?.(dir)) ?? dir);
-  await log.look();
-  return log;
+  const path = (await host.disk.realPath?.(dir)) ?? dir;
+  for (let contents: string | undefined = UNKNOWN_CONTENTS, left = REREADS; ; left--) {
+    const log = new FileFollower(host, path);
+    try {
+      await log.look();
+      return log;
+    } catch (error) {
+      // Files do not fit together if the writer has replaced some of them in the meantime.
+      const before: string | undefined = contents;
+      contents = await contentsId(host.disk, path).catch(() => undefined);
+      if (left === 0 || contents === before) throw error;
+    }
+  }
 }
 
 class FileFollower implements FollowedLog {
@@ -67,8 +81,9 @@ class FileFollower implements FollowedLog {
   constructor(host: Host, dir: string) {
     this.#host = host;
     this.#dir = dir;
-    this.#list = new SegmentList(host.disk, dir, []);
-    this.shelf = readableSnapshotStore(host.disk, dir);
+    this.#list = new SegmentList(host.disk, dir, [], 0, () => this.#lookAgain());
+    const shelf = readableSnapshotStore(host.disk, dir);
+    this.shelf = { ...shelf, list: () => this.#listSnapshots(shelf) };
   }
 
   get lineage(): string {
@@ -92,6 +107,12 @@ class FileFollower implements FollowedLog {
       this.#polling = undefined;
     });
     return this.#polling;
+  }
+
+  /** As `look`, but does not rely on a poll that began earlier. */
+  async #lookAgain(): Promise<void> {
+    await this.#polling;
+    await this.look();
   }
 
   read(from: number, to = this.head): AsyncIterable<Entry> {
@@ -138,6 +159,13 @@ class FileFollower implements FollowedLog {
     await Promise.all([...this.#followed].map((entries) => entries.return(undefined)));
   }
 
+  /** Reads the log up to the snapshots, so that they can be used: the writer may have removed all older ones. */
+  async #listSnapshots(shelf: ReadableSnapshotStore): Promise<readonly number[]> {
+    const offsets = await shelf.list();
+    if (offsets.some((offset) => offset > this.head)) await this.look();
+    return offsets;
+  }
+
   /** A method, since the value changes during each `await`. */
   #isDone(): boolean {
     return this.#isClosed;
@@ -165,7 +193,13 @@ class FileFollower implements FollowedLog {
       const names = await listIfExists(this.#host.disk, this.#dir);
       const { newest } = this.#list;
       // Old and new files do not fit together. If the writer has died, the next one completes the replacement.
-      if (newest !== undefined && isReplacing(names)) return;
+      if (isReplacing(names)) {
+        if (newest !== undefined) return;
+        if (left > 0) {
+          await new Promise<void>((resolve) => this.#host.after(POLL_INTERVAL_MS, resolve));
+          return await this.#poll(left - 1);
+        }
+      }
       const found = segmentsIn(names);
       // The marker matters only if the newest known segment is gone.
       const isSettled = newest !== undefined && found.some(([base]) => base === newest.base);

@@ -20,7 +20,7 @@ import { commitReset, prepareReset } from './recovery/log-reset.js';
 import type { EntryRef } from './segments/hash-chain.js';
 import { markerSteps, removeShutdownMarker, writeShutdownMarker } from './recovery/shutdown-marker.js';
 import { outcomeUnknownError, refusedError, toMemoirError } from './files/file-errors.js';
-import type { Access } from './lock/fenced-disk.js';
+import { accessTo, syncAccessTo, type Access } from './lock/fenced-disk.js';
 import type { WriterLock } from './lock/writer-lock.js';
 import type { RecoveredLog } from './recovery/crash-recovery.js';
 import { checkBodies } from './segments/check-bodies.js';
@@ -80,10 +80,10 @@ export class FileLog implements ByteLog {
     this.warning = warning;
     this.positions = filePositionStore(host.disk, dir);
     this.#lock = lock;
-    this.#access = { disk: host.disk, assertHeld: () => lock.assertHeld() };
+    this.#access = accessTo(host.disk, lock);
     const { blocking } = host.disk;
     if (blocking !== undefined) {
-      const access: Access = { disk: blocking, assertHeld: () => lock.assertHeldNow(blocking) };
+      const access = syncAccessTo(blocking, lock);
       this.appendSync = (bodies, schema) => {
         runStepsNow(this.#append(access, bodies, schema));
         // The timer cannot sync before the program returns to the event loop.
@@ -323,9 +323,10 @@ export class FileLog implements ByteLog {
     }
   }
 
-  /** Syncs the log first, since a snapshot must not be newer than the log on disk. */
+  /** A snapshot must not be newer than the log on disk, nor leave a part in the folder of another writer. */
   async #beforeSave(): Promise<void> {
     if (this.#isResetInDoubt) throw this.#refused();
+    await this.#access.assertHeld();
     await runSteps(this.#syncNow());
     this.#startsSegment = this.#list.isNewestLarge;
   }

@@ -17,6 +17,9 @@ type Row = Readonly<Record<string, unknown>>;
 /** The size of the buffers that encoded batches share, because one of its own for each takes longer to allocate. */
 const PAGE_BYTES = 1 << 16;
 
+/** Changes or events per step of `writeInSteps` and `readInSteps`, which takes some microseconds. */
+const STEP_SIZE = 16;
+
 /**
  * Encodes batches of one schema. A batch is an Avro record of its offset, `at`, id, meta (as JSON text), sequences,
  * changes and, if the schema has any, events. Changes are a list of a union by table, each with the row before and
@@ -65,7 +68,27 @@ export class BatchEncoder {
     return body;
   }
 
-  write({ offset, at, id, hasGeneratedId, meta, sequences, changes, events }: AnyBatch, to: ByteWriter): void {
+  write(batch: AnyBatch, to: ByteWriter): void {
+    const { changes, events } = batch;
+    this.#begin(batch, to);
+    for (const change of changes) this.#writeChange(change, to);
+    to.long(0);
+    this.#events?.write(events, to);
+  }
+
+  /** Does the same in steps, between which the caller can pause, and take what was written. */
+  *writeInSteps(batch: AnyBatch, to: ByteWriter): Generator<undefined, void, undefined> {
+    const { changes, events } = batch;
+    this.#begin(batch, to);
+    for (const [i, change] of changes.entries()) {
+      this.#writeChange(change, to);
+      if (i % STEP_SIZE === STEP_SIZE - 1) yield undefined;
+    }
+    to.long(0);
+    if (this.#events !== undefined) yield* this.#events.writeInSteps(events, to, STEP_SIZE);
+  }
+
+  #begin({ offset, at, id, hasGeneratedId, meta, sequences, changes }: AnyBatch, to: ByteWriter): void {
     to.long(offset);
     to.long(at);
     to.long(id === undefined ? 0 : hasGeneratedId === true ? 2 : 1);
@@ -74,14 +97,13 @@ export class BatchEncoder {
     if (sequences === undefined) to.long(0);
     else writeSequences(Object.entries(sequences), to);
     if (changes.length > 0) to.long(changes.length);
-    for (const { table, before, after } of changes) {
-      const { branch, coder } = this.#tables.get(table)!;
-      to.long(branch);
-      writeRow(coder, before, to);
-      writeRow(coder, after, to);
-    }
-    to.long(0);
-    this.#events?.write(events, to);
+  }
+
+  #writeChange({ table, before, after }: AnyChange, to: ByteWriter): void {
+    const { branch, coder } = this.#tables.get(table)!;
+    to.long(branch);
+    writeRow(coder, before, to);
+    writeRow(coder, after, to);
   }
 }
 
@@ -124,30 +146,25 @@ export class BatchDecoder {
   }
 
   read(from: ByteReader): AnyBatch {
-    const offset = from.long();
-    const at = from.long();
-    const idBranch = readBranch(from, 3);
-    const id = idBranch === 0 ? undefined : from.string();
-    const meta = readMeta(from);
-    const sequences = readSequences(from);
-    const changes = this.#mayChangeKeys
-      ? rekeyChanges(this.#decodedChanges(from, offset), offset)
-      : this.#changes(from, offset);
-    const events = this.#events === undefined ? NO_EVENTS : this.#events.read(from);
-    // `fromEntries` can define a property `__proto__`; an assignment would set the prototype.
-    const last = sequences.length === 0 ? undefined : Object.fromEntries(sequences);
-    // No spread, which takes as long as to decode a number of fields.
-    return createBatch({ offset, at, id, hasGeneratedId: idBranch === 2, meta, changes, events, sequences: last });
+    const head = readBatchHead(from);
+    const decoded = this.#decodedChanges(from, head.offset);
+    const changes = this.#mayChangeKeys ? rekeyChanges(decoded, head.offset) : decoded.map(changeOf);
+    return withContent(head, changes, this.#events === undefined ? NO_EVENTS : this.#events.read(from));
   }
 
-  #changes(from: ByteReader, offset: number): AnyChange[] {
-    return this.#decodedChanges(from, offset).map(({ reading, before, after }) => ({
-      table: reading.table!,
-      key: reading.keyOf((after ?? before)!),
-      kind: kindOf(before, after),
-      before,
-      after,
-    }));
+  /** Does the same in steps, between which the caller can pause. */
+  *readInSteps(from: ByteReader): Generator<undefined, AnyBatch, undefined> {
+    const head = readBatchHead(from);
+    const decoded: DecodedChange[] = [];
+    for (let count = from.count(); count > 0; count = from.count()) {
+      for (let i = 0; i < count; i++) {
+        this.#readChange(from, decoded, head.offset);
+        if (i % STEP_SIZE === STEP_SIZE - 1) yield undefined;
+      }
+    }
+    const changes = this.#mayChangeKeys ? rekeyChanges(decoded, head.offset) : yield* inSteps(decoded, changeOf);
+    const events = this.#events === undefined ? NO_EVENTS : yield* this.#events.readInSteps(from, STEP_SIZE);
+    return withContent(head, changes, events);
   }
 
   #decodedChanges(from: ByteReader, offset: number): DecodedChange[] {
@@ -168,6 +185,45 @@ export class BatchDecoder {
     else if (reading.unknown !== undefined)
       this.#unknown?.changeUnknown(reading.unknown, reading.keyOf((after ?? before)!), after, offset);
   }
+}
+
+/** What a batch has before its changes. */
+interface BatchHead {
+  readonly offset: number;
+  readonly at: number;
+  readonly id: string | undefined;
+  readonly hasGeneratedId: boolean;
+  readonly meta: Meta;
+  readonly sequences: AnyBatch['sequences'];
+}
+
+function readBatchHead(from: ByteReader): BatchHead {
+  const offset = from.long();
+  const at = from.long();
+  const idBranch = readBranch(from, 3);
+  const id = idBranch === 0 ? undefined : from.string();
+  const meta = readMeta(from);
+  const entries = readSequences(from);
+  // `fromEntries` can define a property `__proto__`; an assignment would set the prototype.
+  const sequences = entries.length === 0 ? undefined : Object.fromEntries(entries);
+  return { offset, at, id, hasGeneratedId: idBranch === 2, meta, sequences };
+}
+
+function withContent(head: BatchHead, changes: readonly AnyChange[], events: readonly AnyEvent[]): AnyBatch {
+  // No spread, which takes as long as to decode a number of fields.
+  const { offset, at, id, hasGeneratedId, meta, sequences } = head;
+  return createBatch({ offset, at, id, hasGeneratedId, meta, changes, events, sequences });
+}
+
+function changeOf({ reading, before, after }: DecodedChange): AnyChange {
+  const key = reading.keyOf((after ?? before)!);
+  return { table: reading.table!, key, kind: kindOf(before, after), before, after };
+}
+
+function* inSteps<A, B>(items: readonly A[], map: (item: A) => B): Generator<undefined, B[], undefined> {
+  const mapped: B[] = [];
+  for (const item of items) if (mapped.push(map(item)) % STEP_SIZE === 0) yield undefined;
+  return mapped;
 }
 
 function readMeta(from: ByteReader): Meta {

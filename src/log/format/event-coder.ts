@@ -30,16 +30,28 @@ export class EventEncoder {
 
   write(events: readonly AnyEvent[], to: ByteWriter): void {
     if (events.length > 0) to.long(events.length);
-    for (const { type, data, stream, position } of events) {
-      const { branch, coder } = this.#types.get(type)!;
-      to.long(branch);
-      coder.write(data, to);
-      to.long(stream === undefined ? 0 : 1);
-      if (stream === undefined) continue;
-      to.string(stream);
-      to.long(position!);
+    for (const event of events) this.#writeEvent(event, to);
+    to.long(0);
+  }
+
+  /** Does the same, and yields after every `size` events. */
+  *writeInSteps(events: readonly AnyEvent[], to: ByteWriter, size: number): Generator<undefined, void, undefined> {
+    if (events.length > 0) to.long(events.length);
+    for (const [i, event] of events.entries()) {
+      this.#writeEvent(event, to);
+      if (i % size === size - 1) yield undefined;
     }
     to.long(0);
+  }
+
+  #writeEvent({ type, data, stream, position }: AnyEvent, to: ByteWriter): void {
+    const { branch, coder } = this.#types.get(type)!;
+    to.long(branch);
+    coder.write(data, to);
+    to.long(stream === undefined ? 0 : 1);
+    if (stream === undefined) return;
+    to.string(stream);
+    to.long(position!);
   }
 }
 
@@ -57,6 +69,18 @@ export class EventDecoder {
     const events: AnyEvent[] = [];
     for (let count = from.count(); count > 0; count = from.count()) {
       for (let i = 0; i < count; i++) this.#event(from, events);
+    }
+    return events;
+  }
+
+  /** Does the same, and yields after every `size` events. */
+  *readInSteps(from: ByteReader, size: number): Generator<undefined, readonly AnyEvent[], undefined> {
+    const events: AnyEvent[] = [];
+    for (let count = from.count(); count > 0; count = from.count()) {
+      for (let i = 0; i < count; i++) {
+        this.#event(from, events);
+        if (i % size === size - 1) yield undefined;
+      }
     }
     return events;
   }

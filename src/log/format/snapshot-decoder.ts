@@ -15,6 +15,9 @@ type Row = Readonly<Record<string, unknown>>;
 /** The bytes after which the caller can pause: a pause after each row would take as long as reading a short one. */
 const STEP_BYTES = 1 << 10;
 
+/** Bytes per step of `verifyChecksum`. */
+const CHECKED_BYTES = 1 << 17;
+
 /** The bytes and header of a snapshot. */
 export interface SnapshotFile {
   readonly bytes: Uint8Array;
@@ -87,8 +90,11 @@ export function* verifyChecksum(file: SnapshotFile): Generator<undefined, Snapsh
     if (footer !== undefined) throw new ValueError('Damaged', `has extra bytes after its footer, at byte ${at}`);
     footer = readFooter(file, data, crc);
     if (footer !== undefined && count !== 1) throw new ValueError('Damaged', `has ${count} footers, at byte ${at}`);
-    crc = crc32c(file.bytes, at, reader.at, crc);
-    yield;
+    // The block of the newest batch can be large.
+    for (let from = at; from < reader.at; from += CHECKED_BYTES) {
+      crc = crc32c(file.bytes, from, Math.min(from + CHECKED_BYTES, reader.at), crc);
+      yield;
+    }
   }
   if (footer === undefined) throw new ValueError('Damaged', 'is incomplete: its footer is missing');
   return footer;
@@ -109,7 +115,7 @@ export function* decodeSnapshot(file: SnapshotFile, readings: SchemaReaders, sin
       if (branch === 0) readState(file, data, rows, sink);
       else if (branch <= tables) sink.row(rows[branch - 1]!.read(data) as Row, rows[branch - 1]!);
       else if (branch === footer) return;
-      else if (branch === tables + 1) passBatch(file, batches.read(data), sink);
+      else if (branch === tables + 1) passBatch(file, yield* batches.readInSteps(data), sink);
       else sink.rememberedId({ id: data.string(), offset: data.long(), at: data.long() });
       if (data.at < stopAt) continue;
       stopAt = data.at + STEP_BYTES;

@@ -20,6 +20,7 @@ const SLICE_MS = 2;
 export class BackgroundEncoder implements Listener {
   readonly #parts: BackgroundEncoderParts;
   #isRunning = false;
+  #isClosed = false;
 
   constructor(parts: BackgroundEncoderParts) {
     this.#parts = parts;
@@ -36,13 +37,15 @@ export class BackgroundEncoder implements Listener {
   }
 
   end(): void {
-    // Without new batches, there is no need to save memory.
+    // Without new batches, there is no need to save memory, and the work would delay what the program does next.
+    this.#isClosed = true;
   }
 
   async #run(): Promise<void> {
     const { log, codec, elapsed, pause } = this.#parts;
     while (log.hasUnencoded) {
       await backgroundTurn(pause);
+      if (this.#isClosed) break;
       const current = codec();
       const end = elapsed() + SLICE_MS;
       while (log.encodeStep(current) && elapsed() < end);

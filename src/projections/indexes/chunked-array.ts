@@ -26,12 +26,18 @@ export class ChunkedArray<A> {
     this.#chunks[i >> CHUNK_BITS]![i & (CHUNK_SIZE - 1)] = value;
   }
 
-  /** Reads `count` values. Four per step take fewer instructions, so that more cache misses overlap. */
+  /**
+   * Reads `count` values. Four per step take fewer instructions, so that more cache misses overlap. Destructuring the
+   * indexes would take more.
+   */
   read(indexes: Int32Array, count: number, into: (A | undefined)[]): void {
     const chunks = this.#chunks;
     let i = 0;
     for (; i + 4 <= count; i += 4) {
-      const [a, b, c, d] = [indexes[i]!, indexes[i + 1]!, indexes[i + 2]!, indexes[i + 3]!];
+      const a = indexes[i]!;
+      const b = indexes[i + 1]!;
+      const c = indexes[i + 2]!;
+      const d = indexes[i + 3]!;
       const first = chunks[a >> CHUNK_BITS]![a & (CHUNK_SIZE - 1)];
       const second = chunks[b >> CHUNK_BITS]![b & (CHUNK_SIZE - 1)];
       const third = chunks[c >> CHUNK_BITS]![c & (CHUNK_SIZE - 1)];

@@ -6,7 +6,8 @@ import { UniqueKeyMap, type KeyMatcher } from './unique-key-map.js';
 import { IndexHistory } from './history/index-history.js';
 import { hashKey } from './key-hash.js';
 import { encodePrefix } from './tree/key-prefix.js';
-import { OrderedTree, type EntryKeyReader } from './tree/ordered-tree.js';
+import type { EntryKeyReader } from './tree/entry-key-reader.js';
+import { OrderedTree } from './tree/ordered-tree.js';
 import type { UniqueConflict, TableIndex } from './table-index.js';
 
 /** Receives the entry removed last. */
@@ -26,7 +27,6 @@ export class ExpressionIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   readonly #primaryKeyOf: (row: Row) => Key;
   /** The number of primary key parts at the end of a full key. */
   readonly #primaryKeyWidth: number;
-  readonly #place: IndexName;
   /** The number of parts of the keys inserted last. */
   #width = 0;
   readonly #keys: (Key | undefined)[] = [];
@@ -46,12 +46,11 @@ export class ExpressionIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   constructor(
     readonly plan: IndexDefinition,
     { primaryKeyOf, primaryKeyWidth }: { readonly primaryKeyOf: (row: Row) => Key; readonly primaryKeyWidth: number },
-    place: IndexName,
+    readonly place: IndexName,
     hashed: boolean,
   ) {
     this.#primaryKeyOf = primaryKeyOf;
     this.#primaryKeyWidth = primaryKeyWidth;
-    this.#place = place;
     this.#hash = hashed ? new UniqueKeyMap(this, 0) : undefined;
   }
 
@@ -106,7 +105,7 @@ export class ExpressionIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   prepare(row: Row): void {
     if (this.#preparedRow === row) return;
     const primaryKey = this.#primaryKeyOf(row);
-    const keys = this.plan.keysOf(row, this.#place).map((key) => [...key, ...primaryKey]);
+    const keys = this.plan.keysOf(row, this.place).map((key) => [...key, ...primaryKey]);
     this.#prepared = keys;
     this.#preparedRow = row;
   }
@@ -119,7 +118,7 @@ export class ExpressionIndex implements TableIndex, EntryKeyReader, KeyMatcher {
       if (width > 0 && own !== width) {
         throw indexError(
           'KeyInvalid',
-          this.#place,
+          this.place,
           `\`by\` returned a key of ${own} parts, but keys in this index have ${width}: return keys of one length`,
           { key: key.slice(0, own) },
         );

@@ -1,5 +1,6 @@
 import { assert } from '../../platform/assert.js';
 import type { IndexDefinition, Row } from '../../codecs/definitions/index-definition.js';
+import type { Shape } from '../../codecs/shapes/shape.js';
 import { compareParts, isKeyPart, type Key, type KeyPart, type IndexName } from '../../codecs/keys/key.js';
 import type { ChunkedArray } from './chunked-array.js';
 import { EntryArray } from './tree/entry-array.js';
@@ -8,7 +9,8 @@ import { UniqueKeyMap, type KeyMatcher } from './unique-key-map.js';
 import { IndexHistory } from './history/index-history.js';
 import { hashFields, hashKey } from './key-hash.js';
 import { encodeFieldsPrefix } from './tree/key-prefix.js';
-import { OrderedTree, type EntryKeyReader } from './tree/ordered-tree.js';
+import type { EntryKeyReader } from './tree/entry-key-reader.js';
+import { OrderedTree } from './tree/ordered-tree.js';
 import type { UniqueConflict, TableIndex } from './table-index.js';
 
 /** Receives the entry removed last. */
@@ -24,26 +26,31 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   readonly #hash: UniqueKeyMap | undefined;
   readonly #rows: ChunkedArray<Row>;
   readonly #fields: readonly string[];
-  readonly #place: IndexName;
+  /** Its own fields whose values may not be key parts. */
+  readonly #checked: readonly string[];
   readonly width: number;
-  #hashedRow: Row | undefined;
+  #hashedRow: Row = {};
   #rowHash = 0;
   changedAt = 0;
   possibleDuplicates: number[] | undefined;
 
-  /** @param hashed true to look up keys by hash, as every unique index but the primary one needs */
+  /**
+   * @param shape that of the rows
+   * @param hashed true to look up keys by hash, as every unique index but the primary one needs
+   */
   constructor(
     readonly plan: IndexDefinition,
+    shape: Shape,
     rows: ChunkedArray<Row>,
     primaryKey: readonly string[],
-    place: IndexName,
+    readonly place: IndexName,
     hashed: boolean,
   ) {
-    this.#place = place;
     assert(plan.fields !== undefined, 'a field index has fields');
     this.#rows = rows;
     this.width = plan.fields.length;
     this.#fields = [...plan.fields, ...primaryKey];
+    this.#checked = plan.fields.filter((name) => !isAlwaysKeyPart(shape, name));
     this.#hash = hashed ? new UniqueKeyMap(this, this.width) : undefined;
   }
 
@@ -72,8 +79,12 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   }
 
   hasKey(slot: number, key: Key, skipped: 0 | 1): boolean {
+    return this.beginsWith(slot, key, this.width - skipped);
+  }
+
+  beginsWith(slot: number, key: Key, length = key.length): boolean {
     const row = this.#rows.at(slot)!;
-    for (let i = 0; i < this.width - skipped; i++) {
+    for (let i = 0; i < length; i++) {
       const part = row[this.#fields[i]!] as KeyPart;
       if (part !== key[i] && compareParts(part, key[i]!) !== 0) return false;
     }
@@ -95,12 +106,10 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   }
 
   prepare(row: Row): void {
-    for (let i = 0; i < this.width; i++) {
-      const part = row[this.#fields[i]!];
-      // Strings in rows are well-formed.
-      if (typeof part === 'string') continue;
+    for (let i = 0; i < this.#checked.length; i++) {
+      const part = row[this.#checked[i]!];
       // Throws the error that describes the problem.
-      if (part === undefined ? !this.plan.sparse : !isKeyPart(part)) this.plan.keysOf(row, this.#place);
+      if (part === undefined ? !this.plan.sparse : !isKeyPart(part)) this.plan.keysOf(row, this.place);
     }
   }
 
@@ -172,7 +181,9 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   #addHash(slot: number, row: Row): void {
     if (this.#hash === undefined) return;
     const last = row[this.#fields[this.width - 1]!] as KeyPart;
-    if (this.#hash.add(this.#hashOf(row), slot, last)) this.possibleDuplicates?.push(slot);
+    const { possibleDuplicates } = this;
+    if (this.#hash.add(this.#hashOf(row), slot, last) && possibleDuplicates !== undefined)
+      possibleDuplicates.push(slot);
   }
 
   #hashOf(row: Row): number {
@@ -196,4 +207,12 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
     if (fields.length === 2) return [row[fields[0]!] as KeyPart, row[fields[1]!] as KeyPart];
     return fields.map((field) => row[field] as KeyPart);
   }
+}
+
+/** The types whose values in normal form are all key parts: strings are well-formed. Numbers may be NaN. */
+const KEY_KINDS: ReadonlySet<Shape['kind']> = new Set(['string', 'int', 'bigint', 'boolean']);
+
+function isAlwaysKeyPart(shape: Shape, name: string): boolean {
+  const field = shape.kind === 'record' ? shape.fields.find((one) => one.name === name) : undefined;
+  return field !== undefined && !field.optional && KEY_KINDS.has(field.shape.kind);
 }

@@ -1,5 +1,5 @@
 import type { IndexDefinition, Row } from '../../codecs/definitions/index-definition.js';
-import type { Key } from '../../codecs/keys/key.js';
+import type { IndexName, Key } from '../../codecs/keys/key.js';
 import type { AnyIndexHistory } from './history/index-history.js';
 import type { OrderedTree } from './tree/ordered-tree.js';
 
@@ -12,6 +12,8 @@ import type { OrderedTree } from './tree/ordered-tree.js';
  */
 export interface TableIndex {
   readonly plan: IndexDefinition;
+  /** Names the index in errors. */
+  readonly place: IndexName;
   readonly tree: OrderedTree;
   readonly history: AnyIndexHistory;
   /** The version of the newest change to the tree or the history. */

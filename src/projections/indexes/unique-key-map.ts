@@ -47,10 +47,11 @@ export class UniqueKeyMap {
     const pairs = this.#pairs;
     const mask = this.#mask;
     for (let at = hash & mask; ; at = (at + 1) & mask) {
-      const ref = pairs[2 * at + 1]!;
-      if (ref === 0) return -1;
-      if (ref <= 0 || pairs[2 * at] !== hash || ref - 1 === except) continue;
-      if (key === undefined || this.hasKey(ref - 1, key)) return ref - 1;
+      const ref = pairs[2 * at + 1]! - 1;
+      if (ref === -1) return -1;
+      // Compared first: V8 would discard code that was compiled before the first equal hash.
+      const isAllowed = ref !== except && ref >= 0;
+      if (pairs[2 * at] === hash && isAllowed && (key === undefined || this.hasKey(ref, key))) return ref;
     }
   }
 

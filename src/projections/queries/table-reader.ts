@@ -1,6 +1,6 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { indexError, toKey, type Key, type IndexName } from '../../codecs/keys/key.js';
+import { indexError, toKey, type Key } from '../../codecs/keys/key.js';
 import { prefixInterval, toInterval } from '../../codecs/keys/key-range.js';
 import type { AnyRange, KeyInterval, RangeBound } from '../../codecs/keys/key-range.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
@@ -63,14 +63,14 @@ export class UntypedTableReader {
   find(name: string, ...key: readonly unknown[]): Row | undefined {
     const index = this.indexNamed(name);
     const { unique, width } = index.plan;
-    if (!unique) throw indexError('RangeInvalid', this.placeOf(index), 'the index is not unique. Use first or scan');
+    if (!unique) throw indexError('RangeInvalid', index.place, 'the index is not unique. Use first or scan');
     if (width > 0 && key.length !== width)
-      throw indexError('KeyInvalid', this.placeOf(index), `the key needs ${width} parts, got ${key.length}`, { key });
+      throw indexError('KeyInvalid', index.place, `the key needs ${width} parts, got ${key.length}`, { key });
     const { context, table } = this;
     // The hash table has only the newest state, and only whole keys.
     if (width === 0 || index.changedAt > context.version) return this.first(name, { prefix: key });
     context.assertOpen();
-    const folded = toKey(key, this.placeOf(index)).map(index.plan.fold);
+    const folded = toKey(key, index.place).map(index.plan.fold);
     context.readSet?.add(index, prefixInterval(folded));
     const slot = index === table.primary ? table.slotOf(folded) : index.findSlot(folded);
     return slot < 0 ? undefined : table.rowAt(slot, context.version);
@@ -105,7 +105,7 @@ export class UntypedTableReader {
     const plan = this.planFor(named ? [args[0], range] : [range], {});
     const { limit, interval } = plan;
     if (!Number.isFinite(limit) || limit < 1)
-      throw indexError('RangeInvalid', this.placeOf(plan.index), `pages need a limit from 1, got ${show(range.limit)}`);
+      throw indexError('RangeInvalid', plan.index.place, `pages need a limit from 1, got ${show(range.limit)}`);
     const rest = after === undefined ? undefined : intervalAfter(after, plan, this.context);
     const pass = this.pass({ ...plan, limit: Infinity, interval: rest ?? interval });
     const rows: Row[] = [];
@@ -127,7 +127,7 @@ export class UntypedTableReader {
     const named = typeof args[0] === 'string' && Array.isArray(args[1]);
     const index = this.indexNamed(named ? args[0] : PRIMARY);
     const argument = named ? args[1] : args[0];
-    const place = this.placeOf(index);
+    const place = index.place;
     const key = toKey(Array.isArray(argument) ? argument : [argument], place).map(index.plan.fold);
     const text = key.at(-1);
     if (typeof text !== 'string' || (index.plan.width > 0 && key.length !== index.plan.width))
@@ -160,7 +160,7 @@ export class UntypedTableReader {
     const index = this.indexNamed(typeof first === 'string' ? first : PRIMARY);
     const argument = typeof first === 'string' ? second : first;
     const range = (argument === undefined ? {} : argument) as AnyRange;
-    const interval = toInterval(range, index.width, index.plan.fold, this.placeOf(index));
+    const interval = toInterval(range, index.width, index.plan.fold, index.place);
     const reverse = (range.reverse ?? false) !== (override.reverse ?? false);
     const limit = Math.min(range.limit ?? Infinity, override.limit ?? Infinity);
     const { table, context } = this;
@@ -170,10 +170,6 @@ export class UntypedTableReader {
 
   protected indexNamed(name: unknown): TableIndex {
     return this.table.registry.find(name, this.context.offset);
-  }
-
-  protected placeOf(index: TableIndex): IndexName {
-    return { table: this.table.name, index: index.plan.name };
   }
 
   protected notFound(index: string, key: readonly unknown[]): never {

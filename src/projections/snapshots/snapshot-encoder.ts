@@ -1,5 +1,5 @@
 import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
-import { blockOf, containerHead } from '../../codecs/bytes/avro-container.js';
+import { beginBlock, BLOCK_OVERHEAD_BYTES_MAX, blockOf, containerHead } from '../../codecs/bytes/avro-container.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { tableLabel, StateHash } from '../../codecs/values/state-hash.js';
@@ -10,12 +10,14 @@ import { writeSequences } from '../../log/format/batch-coder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import type { UnknownTables } from './unknown-tables.js';
 
+type Row = Readonly<Record<string, unknown>>;
+
 /** The rows of a snapshot. */
 export interface SnapshotView {
   readonly lineage: string;
   readonly offset: number;
   /** `scan` returns the rows of a table in the order of their primary keys. */
-  reader(table: string): { scan(): Iterable<Readonly<Record<string, unknown>>> };
+  reader(table: string): { scan(): Iterable<Row> };
 }
 
 /** The content of a snapshot, all of it captured at the same offset. */
@@ -66,6 +68,8 @@ class Blocks {
   /** The checksum of the header and all finished blocks. */
   crc: number;
   readonly #sync: Uint8Array;
+  /** The beginning of a block with a long entry. A single buffer would have to grow, which takes long. */
+  #parts: Uint8Array[] = [];
   /** The size of the current block at which `next()` must be yielded. */
   #stopAt = STEP_BYTES;
 
@@ -74,10 +78,26 @@ class Blocks {
     this.crc = crc;
   }
 
-  /** Ends an entry. Returns true if `next()` must be yielded, for a full block or a pause. */
+  /** Called between two parts of an entry, which may be long. */
+  continueEntry(): void {
+    if (this.to.at < BLOCK_BYTES) return;
+    this.#parts.push(this.to.since(0));
+    this.to.at = 0;
+  }
+
+  get isInParts(): boolean {
+    return this.#parts.length > 0;
+  }
+
+  /** Ends an entry. Returns true if `next()` must be yielded. */
   endEntry(): boolean {
     this.entries++;
-    return this.to.at >= this.#stopAt;
+    return this.isDue;
+  }
+
+  /** True if `next()` must be yielded, for a full block or a pause. */
+  get isDue(): boolean {
+    return this.isInParts || this.to.at >= this.#stopAt;
   }
 
   /** Returns the current block if it is full. */
@@ -95,6 +115,22 @@ class Blocks {
     to.at = this.entries = 0;
     this.#stopAt = STEP_BYTES;
     return block;
+  }
+
+  /** Ends a block that has parts, and returns it in parts. */
+  *endParts(): Generator<Uint8Array> {
+    const parts = [...this.#parts, this.to.since(0)];
+    const head = new ByteWriter(BLOCK_OVERHEAD_BYTES_MAX);
+    const size = parts.reduce((sum, { length }) => sum + length, 0);
+    beginBlock(head, this.entries, size);
+    this.#parts = [];
+    this.to.at = this.entries = 0;
+    this.#stopAt = STEP_BYTES;
+    // The caller may transfer the memory of a part, so each has its own.
+    for (const part of [head.since(0), ...parts, this.#sync.slice()]) {
+      this.crc = crc32c(part, 0, part.length, this.crc);
+      yield part;
+    }
   }
 }
 
@@ -135,35 +171,31 @@ function* writeEntries(
   for (const stream of streams) hash.add('stream', stream);
   if (blocks.endEntry()) yield blocks.next();
   for (const [i, { name }] of layout.schema.tables.entries()) {
-    const { write, writeWithCanonical, prefetch } = layout.coders[i]!;
-    const [branch, label] = [layout.rowBranch(i), tableLabel(name)];
+    const table = { coder: layout.coders[i]!, branch: layout.rowBranch(i), label: tableLabel(name) };
     const all = unknown.rowsOf(name) ?? view.reader(name).scan();
-    for (const group of inGroups(all, prefetch))
-      for (const row of group) {
-        to.long(branch);
+    for (const group of inGroups(all, table.coder.prefetch)) {
+      for (let next = 0; next < group.length;) {
         try {
-          if (writeWithCanonical === undefined || withUnknownFields(row) !== row) {
-            write(row, to);
-            hash.add(label, row);
-          } else {
-            writeWithCanonical(row, to, hash.begin(label));
-            hash.end();
-          }
+          next = writeRows(group, next, table, blocks, hash);
         } catch (error) {
           throw toMemoirError(error, `a row of ${name} at offset ${view.offset}`, { table: name });
         }
-        rows++;
-        if (blocks.endEntry()) yield blocks.next();
+        if (blocks.isDue) yield blocks.next();
       }
+      rows += group.length;
+    }
   }
   if (newest !== undefined) {
     to.long(layout.batchBranch);
     try {
-      layout.batches.write(newest, to);
+      for (const _ of layout.batches.writeInSteps(newest, to)) {
+        blocks.continueEntry();
+        yield undefined;
+      }
     } catch (error) {
       throw toMemoirError(error, `batch ${newest.offset}`);
     }
-    if (blocks.endEntry()) yield blocks.next();
+    if (blocks.endEntry()) yield* blocks.isInParts ? blocks.endParts() : [blocks.next()];
   }
   for (const { id, offset, at: time } of ids) {
     hash.add('id', [id, offset]);
@@ -175,6 +207,37 @@ function* writeEntries(
     if (blocks.endEntry()) yield blocks.next();
   }
   return rows;
+}
+
+interface TableTarget {
+  readonly coder: RowCoder;
+  readonly branch: number;
+  readonly label: string;
+}
+
+/**
+ * Writes rows from an index on, until `blocks.next()` must be yielded. Returns the index of the next row.
+ *
+ * Not a part of the generator: V8 takes about as long to optimise that as to write a snapshot, and then discards the
+ * code when it reaches the end, which has not run before.
+ */
+function writeRows(rows: readonly Row[], first: number, table: TableTarget, blocks: Blocks, hash: StateHash): number {
+  const { coder, branch, label } = table;
+  const { write, writeWithCanonical } = coder;
+  const { to } = blocks;
+  for (let i = first; i < rows.length; i++) {
+    const row = rows[i]!;
+    to.long(branch);
+    if (writeWithCanonical === undefined || withUnknownFields(row) !== row) {
+      write(row, to);
+      hash.add(label, row);
+    } else {
+      writeWithCanonical(row, to, hash.begin(label));
+      hash.end();
+    }
+    if (blocks.endEntry()) return i + 1;
+  }
+  return rows.length;
 }
 
 /**

@@ -124,8 +124,10 @@ export class Engine {
     return this.#version;
   }
 
-  /** Starts a transaction. @throws `Defect` if an earlier change was interrupted */
+  /** Starts a transaction. @throws `Defect` if an earlier change was interrupted, and what `checkStack` throws */
   begin(): void {
+    // The caller must be able to end the transaction.
+    checkStack(this);
     if (!this.isIntact) throw inconsistentState();
     assert(this.#rollbackLog.length === 0, 'the previous transaction has ended');
     this.#version++;

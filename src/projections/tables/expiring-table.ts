@@ -50,7 +50,7 @@ export class ExpiringTable {
     tree.seek(FULL_RANGE.low, from);
     tree.seek(endOf(index, time), end);
     for (let i = 0; i < skipped; i++) tree.next(from);
-    const taken = tree.take(from, end, refs, refs.length);
+    const taken = tree.leaves.take(from, end, refs, refs.length);
     return Array.from(refs.subarray(0, taken), (ref) => index.slotOf(ref));
   }
 

@@ -60,9 +60,9 @@ function sumOf(tables: TableStates, { table, unit }: Omit<QuotaStats, 'actual'>,
 }
 
 function sizeWithRunning(table: TableState, unit: QuotaStats['unit']): number {
-  return unit === 'rows' ? table.rowCountAt(Infinity) : table.rowSize!.current;
+  return unit === 'rows' ? table.rowCountAt(Infinity) : table.rowSize.current;
 }
 
 function sizeBefore(table: TableState, unit: QuotaStats['unit']): number {
-  return unit === 'rows' ? table.rowCountAt(Number.MAX_SAFE_INTEGER) : table.rowSize!.committed;
+  return unit === 'rows' ? table.rowCountAt(Number.MAX_SAFE_INTEGER) : table.rowSize.committed;
 }

@@ -128,7 +128,7 @@ export function referrers(tables: TableStates, reference: TableReference, key: K
   tree.seek(range.high, to);
   let taken: number;
   do {
-    taken = tree.take(from, to, refs, refs.length);
+    taken = tree.leaves.take(from, to, refs, refs.length);
     for (let i = 0; i < taken; i++) slots.push(index.slotOf(refs[i]!));
   } while (taken > 0);
   const keyOf = (slot: number): Key => table.keyOf(table.rows.at(slot)!);

@@ -7,12 +7,15 @@ const CAPACITY_MIN = 64;
 /** A larger capacity, which a large transaction needed, is released when the transaction ends. */
 const CAPACITY_KEPT = 2 ** 14;
 
-/** Each write takes four numbers in `#numbers`: these fields. */
+/** Each write takes four numbers in `#numbers`. `KIND` is twice its kind, plus one if the old row is in the history. */
 const WRITE_BITS = 2;
 const SLOT = 0;
 const SINCE = 1;
-const IN_HISTORY = 2;
+const KIND = 2;
 const PREVIOUS = 3;
+
+/** How many of the newest kinds are compared with a write before it gets a new one. */
+const KINDS_SEARCHED = 8;
 
 /**
  * The writes of the running transaction, undone from the newest to the oldest. They are stored in columns that the next
@@ -21,9 +24,14 @@ const PREVIOUS = 3;
 export class RollbackLog<T> {
   #length = 0;
   #numbers = new Float64Array(CAPACITY_MIN << WRITE_BITS);
-  readonly #tables: (T | undefined)[] = [];
   readonly #befores: (Row | undefined)[] = [];
+  /**
+   * By *kind* of write: the table, and the list of indexes whose entries changed. A transaction has few kinds, and two
+   * references less per write save memory in large ones.
+   */
+  readonly #tables: (T | undefined)[] = [];
   readonly #changed: (readonly MaintainedIndex[] | undefined)[] = [];
+  #kinds = 0;
 
   /** The number of writes, and so the position of the next one. */
   get length(): number {
@@ -35,7 +43,7 @@ export class RollbackLog<T> {
    * @param before the row that was in the slot, if any
    * @param since the version at which that row was written
    * @param inHistory true if that row was copied to the history
-   * @param changed the indexes whose entries changed
+   * @param changed the indexes whose entries changed; each table has lists of its own
    * @param previous the position of the transaction's previous write to the same slot, or −1
    */
   push(
@@ -52,16 +60,14 @@ export class RollbackLog<T> {
     if (at === this.#numbers.length) this.#numbers = grown(this.#numbers, new Float64Array(2 * at));
     this.#numbers[at + SLOT] = slot;
     this.#numbers[at + SINCE] = since;
-    this.#numbers[at + IN_HISTORY] = inHistory ? 1 : 0;
+    this.#numbers[at + KIND] = 2 * this.#kindOf(table, changed) + (inHistory ? 1 : 0);
     this.#numbers[at + PREVIOUS] = previous;
-    this.#tables[position] = table;
     this.#befores[position] = before;
-    this.#changed[position] = changed;
     this.#length++;
   }
 
   tableAt(position: number): T {
-    return this.#tables[position]!;
+    return this.#tables[this.#numbers[(position << WRITE_BITS) + KIND]! >> 1]!;
   }
 
   slotAt(position: number): number {
@@ -77,11 +83,11 @@ export class RollbackLog<T> {
   }
 
   isInHistoryAt(position: number): boolean {
-    return this.#numbers[(position << WRITE_BITS) + IN_HISTORY] === 1;
+    return (this.#numbers[(position << WRITE_BITS) + KIND]! & 1) === 1;
   }
 
   changedAt(position: number): readonly MaintainedIndex[] {
-    return this.#changed[position]!;
+    return this.#changed[this.#numbers[(position << WRITE_BITS) + KIND]! >> 1]!;
   }
 
   previousAt(position: number): number {
@@ -98,13 +104,15 @@ export class RollbackLog<T> {
   /** Removes the newest write. */
   pop(): void {
     this.#length--;
-    this.#release(this.#length);
+    // So that the row can be collected.
+    this.#befores[this.#length] = undefined;
   }
 
   clear(): void {
     this.#popAll();
-    if (this.#tables.length <= CAPACITY_KEPT) return;
-    this.#tables.length = this.#befores.length = this.#changed.length = 0;
+    while (this.#kinds > 0) this.#tables[--this.#kinds] = this.#changed[this.#kinds] = undefined;
+    if (this.#befores.length <= CAPACITY_KEPT) return;
+    this.#befores.length = this.#tables.length = this.#changed.length = 0;
     this.#numbers = new Float64Array(CAPACITY_MIN << WRITE_BITS);
   }
 
@@ -113,10 +121,11 @@ export class RollbackLog<T> {
     while (this.#length > 0) this.pop();
   }
 
-  /** Drops the references, so that rows and tables can be collected. */
-  #release(position: number): void {
-    this.#tables[position] = undefined;
-    this.#befores[position] = undefined;
-    this.#changed[position] = undefined;
+  #kindOf(table: T, changed: readonly MaintainedIndex[]): number {
+    const oldest = Math.max(0, this.#kinds - KINDS_SEARCHED);
+    for (let kind = this.#kinds - 1; kind >= oldest; kind--) if (this.#changed[kind] === changed) return kind;
+    this.#tables[this.#kinds] = table;
+    this.#changed[this.#kinds] = changed;
+    return this.#kinds++;
   }
 }

@@ -1,6 +1,6 @@
-import { generate } from '../../platform/generated-code.js';
+import { generateShared } from '../../platform/generated-code.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import type { Shape } from '../../codecs/shapes/shape.js';
+import type { FieldShape, Shape } from '../../codecs/shapes/shape.js';
 
 /**
  * Reads the memory of a block of rows, and returns false if one may be missing.
@@ -10,37 +10,47 @@ import type { Shape } from '../../codecs/shapes/shape.js';
  */
 export type Prefetch = (rows: readonly (Row | undefined)[], count: number) => boolean;
 
-/**
- * By the name of the last field. Tables share functions, since V8 discards the compiled code of callers when another
- * function takes the place of the one that it has inlined.
- */
-const generated = new Map<string, Prefetch>();
+/** Words in a cache line of 64 bytes, and those that V8 stores before the fields of a row; the first is its class. */
+const LINE_WORDS = 8;
+const HEADER_WORDS = 3;
 
-/** Most rows take two cache lines. To read the last field, V8 checks the row's class in the first one. */
+/** To read a field, V8 checks the row's class, which is in the first cache line. */
 export function prefetchFor(shape: Shape): Prefetch {
-  const last = shape.kind === 'record' ? shape.fields.at(-1) : undefined;
-  if (last === undefined || last.optional) return prefetchHeaders;
-  const known = generated.get(last.name);
-  if (known !== undefined) return known;
-  const prefetch = generatePrefetch(last.name) ?? prefetchHeaders;
-  generated.set(last.name, prefetch);
-  return prefetch;
+  const names = shape.kind === 'record' ? namesToRead(shape.fields) : [];
+  return (names.length === 0 ? undefined : generatePrefetch(names)) ?? prefetchHeaders;
 }
 
-function generatePrefetch(field: string): Prefetch | undefined {
-  const isMissing = (row: string): string => `${row}?.[${JSON.stringify(field)}] === undefined`;
-  // Four per step take fewer instructions, so that more cache misses overlap.
+/** The last field and every eighth one before it, so that every cache line of a row is read wherever it begins. */
+function namesToRead(fields: readonly FieldShape[]): readonly string[] {
+  const names: string[] = [];
+  for (let i = fields.length - 1; i >= 0 && !fields[i]!.optional; i = Math.max(0, i - LINE_WORDS)) {
+    names.push(fields[i]!.name);
+    if (i + HEADER_WORDS <= LINE_WORDS) break;
+  }
+  return names;
+}
+
+function generatePrefetch(names: readonly string[]): Prefetch | undefined {
+  const isMissing = (row: string): string =>
+    names.map((name) => `${row}[${JSON.stringify(name)}] === undefined`).join(' || ');
+  // Four per step take fewer instructions, so that more cache misses overlap. So does reading a missing row, which
+  // throws, instead of testing for one.
   const code = `(rows, count) => {
     let missing = 0;
     let i = 0;
-    for (; i + 4 <= count; i += 4) {
-      const a = rows[i], b = rows[i + 1], c = rows[i + 2], d = rows[i + 3];
-      if (${['a', 'b', 'c', 'd'].map(isMissing).join(' || ')}) missing++;
+    try {
+      for (; i + 4 <= count; i += 4) {
+        const a = rows[i], b = rows[i + 1], c = rows[i + 2], d = rows[i + 3];
+        if (${['a', 'b', 'c', 'd'].map(isMissing).join(' || ')}) missing++;
+      }
+      for (; i < count; i++) if (${isMissing('rows[i]')}) missing++;
+    } catch {
+      return false;
     }
-    for (; i < count; i++) if (${isMissing('rows[i]')}) missing++;
     return missing === 0;
   }`;
-  return generate<Prefetch>(code, {});
+  // V8 discards the compiled code of callers when another function takes the place of the one that it has inlined.
+  return generateShared<Prefetch>(code, {});
 }
 
 function prefetchHeaders(rows: readonly (Row | undefined)[], count: number): boolean {

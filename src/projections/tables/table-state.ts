@@ -18,7 +18,7 @@ import { prefetchFor, type Prefetch } from './row-prefetch.js';
 import { RowVersions } from './row-versions.js';
 import { primaryIndex, PrimaryKey } from './primary-key.js';
 import { RowCountHistory } from './row-count-history.js';
-import { TotalRowSize } from './total-row-size.js';
+import { RowSize } from './row-size.js';
 import type { UniqueConflict, TableIndex } from '../indexes/table-index.js';
 
 /** Each slot has two numbers: the version of its last write, then the position of its newest old version, or 0. */
@@ -52,11 +52,10 @@ export class TableState implements KeyMatcher {
   /** The version of the newest write, including undone ones. Readers at this version or later see the current rows. */
   #newestVersion = 0;
   readonly #slotByKey: UniqueKeyMap;
-  #hashedKey: Key | undefined;
+  #hashedKey: Key = [];
   #keyHash = 0;
   readonly #rowCount = new RowCountHistory();
-  /** Undefined if no limit needs it. */
-  readonly rowSize: TotalRowSize | undefined;
+  readonly rowSize: RowSize;
 
   constructor(
     readonly name: string,
@@ -65,7 +64,7 @@ export class TableState implements KeyMatcher {
     const { primaryKey, indexes } = definition;
     this.#primaryKey = new PrimaryKey(name, definition);
     this.#prefetch = prefetchFor(definition.shape);
-    this.rowSize = definition.isMeasured === true ? new TotalRowSize() : undefined;
+    this.rowSize = new RowSize(definition);
     this.#slotByKey = new UniqueKeyMap(this, primaryKey.length);
     this.primary = this.#indexFor(
       primaryIndex(definition, (row) => this.keyOf(row)),
@@ -114,20 +113,25 @@ export class TableState implements KeyMatcher {
     return this.#slotByKey.find(this.#hashOf(key), key);
   }
 
-  /** Reads the memory that a write to this slot will need, all at once, so that the cache misses overlap. */
-  prefetch(slot: number): void {
-    let sum = this.#numbers[slot << SLOT_BITS]! + this.#newestWrites[slot]!;
-    for (const { tree } of this.registry.maintained) sum += tree.leaves.locator.cellOf(slot);
-    sink[0] = sum;
+  /** As `slotOf`, for a row to write: reads the memory that this needs, so that the cache misses overlap. */
+  slotToWrite(key: Key): number {
+    const likely = this.#slotByKey.find(hashKey(key), undefined);
+    if (likely < 0) return -1;
+    // The check for numbers reads the header of the row.
+    let sum = typeof this.rows.at(likely) === 'number' ? 1 : this.#numbers[likely << SLOT_BITS]!;
+    for (const { tree } of this.registry.maintained) sum += tree.leaves.locator.cellOf(likely);
+    sink[0] = sum + this.#newestWrites[likely]!;
+    return this.#slotByKey.hasKey(likely, key) ? likely : this.slotOf(key);
   }
 
   /** The row with a key that a version sees. Reads the row before comparing keys, so that the cache misses overlap. */
   rowByKey(key: Key, version = Infinity): Row | undefined {
-    const likely = this.#slotByKey.find(this.#hashOf(key), undefined);
+    const hash = hashKey(key); // `#hashOf` would store the key, which takes a write barrier.
+    const likely = this.#slotByKey.find(hash, undefined);
     if (likely < 0) return undefined;
     const row = this.rowAt(likely, version);
     if (typeof row !== 'number' && this.#slotByKey.hasKey(likely, key)) return row;
-    const slot = this.slotOf(key);
+    const slot = this.#slotByKey.find(hash, key);
     return slot < 0 ? undefined : this.rowAt(slot, version);
   }
 
@@ -144,8 +148,9 @@ export class TableState implements KeyMatcher {
   }
 
   rowAt(slot: number, version: number): Row | undefined {
-    // Most reads are of the newest state and need not check when the slot was written.
-    if (version >= this.#newestVersion || this.#numbers[slot << SLOT_BITS]! <= version) return this.rows.at(slot);
+    // Always read: its cache miss overlaps the next one, and V8 discards code at the first use of a new branch.
+    const current = this.rows.at(slot);
+    if (version >= this.#newestVersion || this.#numbers[slot << SLOT_BITS]! <= version) return current;
     return this.#oldVersions.visibleAt(this.#numbers[(slot << SLOT_BITS) + NEWEST_OLD]!, version);
   }
 
@@ -153,8 +158,7 @@ export class TableState implements KeyMatcher {
   fetch(slots: Int32Array, count: number, version: number, into: (Row | undefined)[]): void {
     if (version >= this.#newestVersion) this.rows.read(slots, count, into);
     else for (let i = 0; i < count; i++) if (slots[i]! >= 0) into[i] = this.rowAt(slots[i]!, version);
-    if (this.#prefetch(into, count)) return;
-    assert(!into.includes(undefined), 'a visible entry has a visible row');
+    if (!this.#prefetch(into, count)) assert(!into.includes(undefined), 'a visible entry has a visible row');
   }
 
   /** Makes every index compute and check the row's keys, so that anything that can throw does so before a change. */
@@ -178,10 +182,7 @@ export class TableState implements KeyMatcher {
     return undefined;
   }
 
-  /**
-   * Writes a prepared row, or its deletion, to a slot at a version. Statements, folds and restores all use this.
-   * @param rollbackLog records how to undo the write; undefined if it will never be undone
-   */
+  /** Writes a prepared row, or its deletion, to a slot. Without a rollback log, the write can never be undone. */
   write(slot: number, after: Row | undefined, version: number, rollbackLog: RollbackLog<TableState> | undefined): void {
     const before = this.rows.at(slot);
     const since = this.#numbers[slot << SLOT_BITS]!;
@@ -248,7 +249,7 @@ export class TableState implements KeyMatcher {
     this.#isChanged = false;
     for (const index of this.registry.maintained) index.endTransaction();
     this.#rowCount.endTransaction(version);
-    this.rowSize?.endTransaction();
+    this.rowSize.endTransaction();
   }
 
   /** True if there are old row versions that only versions before `floor` see. */
@@ -298,7 +299,7 @@ export class TableState implements KeyMatcher {
   /** Checks all structures against each other, for versions from `floor` on; throws on a mismatch. */
   check(floor: number): void {
     let live = 0;
-    const size = new TotalRowSize();
+    const size = new RowSize(this.definition);
     for (const [slot, row] of this.rows.entries()) {
       assert(this.#newestWrites[slot] === 0, 'no slot refers to the rollback log after its transaction');
       if (row === undefined) continue;
@@ -307,21 +308,19 @@ export class TableState implements KeyMatcher {
       assert(this.slotOf(this.keyOf(row)) === slot, 'the hash table finds every row');
     }
     assert(live === this.#rowCount.current, 'the row count is correct');
-    assert((this.rowSize ?? size).current === size.current, 'the size of all rows is correct');
+    assert(this.rowSize.current === size.current, 'the size of all rows is correct');
     assert(this.#slotByKey.size === live + this.#deletedCount, 'the hash table has current and old rows');
     this.#checkHistory();
     this.#checkFree();
     for (const build of this.registry.builds) build.check();
     for (const index of this.indexes) index.check();
-    const indexes = this.indexes.map((index) => {
-      return { index, since: Math.max(floor, this.registry.readableSince(index)) };
-    });
+    const sinceOf = (index: TableIndex): number => Math.max(floor, this.registry.readableSince(index));
+    const indexes = this.indexes.map((index) => ({ index, since: sinceOf(index) }));
     checkAgainstRows(indexes, this.rows.length, (slot) => this.versionsOf(slot));
   }
 
   #checkHistory(): void {
-    let kept = 0;
-    let deletedCount = 0;
+    let [kept, deletedCount] = [0, 0];
     for (const [slot, row] of this.rows.entries()) {
       const versions = this.versionsOf(slot);
       for (let i = 1; i < versions.length; i++)
@@ -346,7 +345,7 @@ export class TableState implements KeyMatcher {
     const position = { table: this.name, index: plan.name };
     const hashed = plan.unique && plan.name !== PRIMARY;
     if (plan.fields !== undefined && this.definition.isKeyImmutable)
-      return new FieldIndex(plan, this.rows, primaryKey, position, hashed);
+      return new FieldIndex(plan, this.definition.shape, this.rows, primaryKey, position, hashed);
     const primaryKeyOf = primaryKey.length === 0 ? (): Key => [] : (row: Row): Key => this.keyOf(row);
     const computed = plan.fields === undefined ? plan : { ...plan, fields: undefined };
     return new ExpressionIndex(computed, { primaryKeyOf, primaryKeyWidth: primaryKey.length }, position, hashed);
@@ -366,7 +365,7 @@ export class TableState implements KeyMatcher {
 
   /** Updates the row counts. Keeps a deleted row that has no old version, since its key is still needed. */
   #updateCounts(slot: number, from: Row | undefined, to: Row | undefined): void {
-    if (this.rowSize !== undefined) this.rowSize.replace(from, to);
+    this.rowSize.replace(from, to);
     if (from === undefined && to !== undefined) {
       this.#rowCount.current++;
       this.#deletedCount--;

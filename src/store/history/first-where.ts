@@ -38,7 +38,7 @@ export class ConditionSearch {
     let result: unknown;
     const evaluate = (view: never): unknown => (result = this.#condition(view));
     const reads = liveQueries.readsOf(evaluate, (readSet) => views.trackedOn(state, readSet));
-    this.#reads = new ConflictCheck(state, reads);
+    this.#reads = new ConflictCheck(reads);
     return Boolean(result);
   }
 }

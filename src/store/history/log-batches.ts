@@ -73,17 +73,21 @@ export async function* readLog<
       unknown: { advanceStream: () => undefined, changeUnknown: () => undefined },
     };
     let next = from === undefined ? source.floor : Math.max(1, first);
+    let mayBeginLater = from === undefined;
     for (let isRead = false; !isRead;) {
       try {
         const entries = follow ? source.follow(next) : source.read(next);
         for await (const batch of decodeBatches(parts, entries)) {
           if (isOver()) return;
           next = batch.offset + 1;
+          mayBeginLater = false;
           yield batch as unknown as Batch<S & TablesOf<P>, E>;
         }
         isRead = true;
       } catch (error) {
-        source = await reopenErasedLog(plan, source, error);
+        // The writer has removed the oldest batches before they were read.
+        if (mayBeginLater && source.floor > next) next = source.floor;
+        else source = await reopenErasedLog(plan, source, error);
       }
     }
   } finally {

@@ -47,6 +47,8 @@ export interface RecoverOptions {
   readonly consumers?: NamedConsumers | undefined;
   /** Counts the batches after the newest snapshot. */
   readonly schedule?: SnapshotSchedule;
+  /** False to read only what the present state needs. */
+  readonly hasHistory?: boolean;
 }
 
 /** The offset of the oldest batch that retention keeps in memory. */
@@ -78,6 +80,7 @@ export async function recoverStore({
   createCommitter,
   consumers,
   schedule,
+  hasHistory = true,
 }: RecoverOptions): Promise<StoreParts> {
   const { definitions, filterRows } = settings;
   const [metadata, pending = metadata] = allMetadata;
@@ -93,7 +96,8 @@ export async function recoverStore({
   };
   const empty = (): Engine => new Engine(definitions, filterRows);
   const needed = consumers?.nextOffset(durableLog.lineage) ?? Infinity;
-  const firstKept = Math.min(firstRetained(settings, durableLog), Math.max(needed, durableLog.floor));
+  const first = hasHistory ? firstRetained(settings, durableLog) : durableLog.head + 1;
+  const firstKept = Math.min(first, Math.max(needed, durableLog.floor));
   const known = needsDecoded(settings) ? [] : await readBeforeSnapshot(durableLog, firstKept);
   const loaded = await loadNewestSnapshot(recovery, empty);
   const { engine, head: snapshotHead } = loaded ?? { engine: empty(), head: 0 };

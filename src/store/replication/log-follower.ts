@@ -30,10 +30,11 @@ const MOVED: readonly unknown[] = ['LineageChanged', 'OffsetCompacted', 'OffsetI
 
 /** Reads a log and returns what follows it while another process writes it. @throws `Damaged`, `SchemaIncompatible` */
 export async function followLog(settings: StoreSettings, open: OpenLog): Promise<LogFollower> {
-  return await attempt(open, async (source) => {
+  return await attempt(open, async (source, compactions) => {
     let committer: Committer | undefined;
     const parts = await recoverStore({
-      ...{ settings, durableLog: source },
+      // The writer may remove old batches faster than they can be read.
+      ...{ settings, durableLog: source, hasHistory: compactions < ATTEMPTS / 2 },
       allMetadata: [new StoreMetadata(settings.idWindow, settings.stateHash ? new StateHashHistory() : undefined)],
       createCommitter: ({ log, feed, retention }) => (committer = new MemoryCommitter(log, feed, retention)),
     });
@@ -41,15 +42,22 @@ export async function followLog(settings: StoreSettings, open: OpenLog): Promise
   });
 }
 
-/** Opens and reads a log, again if the writer has moved on in the meantime. Closes the log if it cannot be read. */
-async function attempt<A>(open: OpenLog, read: (source: FollowedLog) => Promise<A>): Promise<A> {
+/**
+ * Opens and reads a log, again if the writer has moved on in the meantime. Closes the log if it cannot be read.
+ *
+ * @param read also gets the number of attempts that failed because the writer had removed old batches
+ */
+async function attempt<A>(open: OpenLog, read: (source: FollowedLog, compactions: number) => Promise<A>): Promise<A> {
+  let compactions = 0;
   for (let left = ATTEMPTS, waitMs = FIRST_WAIT_MS; ; left--, waitMs *= 2) {
-    const source = await open();
+    let source: FollowedLog | undefined;
     try {
-      return await read(source);
+      source = await open();
+      return await read(source, compactions);
     } catch (error) {
-      await source.close();
+      await source?.close();
       if (left === 1 || !hasMoved(error)) throw error;
+      if ((error as MemoirError).code === 'OffsetCompacted') compactions++;
     }
     await platform.wait(waitMs);
   }

@@ -6,7 +6,8 @@ import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import { settlesWithin } from '../../platform/settles-within.js';
 import { revertBatch } from '../../projections/tables/apply-batch.js';
-import { CommitQueue, type LogSharing } from '../../txn/commit/commit-queue.js';
+import { CommitQueue } from '../../txn/commit/commit-queue.js';
+import type { LogSharing } from '../../txn/commit/log-sharing.js';
 import { StateHashHistory } from '../../txn/metadata/state-hash-history.js';
 import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
 import { followStore } from '../projections/follow-store.js';
@@ -16,7 +17,7 @@ import { recoverStore } from '../recovery/recover-store.js';
 import type { StoreSettings } from '../store-options.js';
 import type { StoreParts } from '../store-parts.js';
 import { DurableWriter } from '../writers/durable-writer.js';
-import { SnapshotSchedule } from '../writers/snapshot-schedule.js';
+import { SnapshotSchedule, type GrowthLimits } from '../writers/snapshot-schedule.js';
 import { pendingUpgrades } from '../upgrades/pending-upgrades.js';
 import { AppendTurns } from './append-turns.js';
 import { startSharedEffects } from './shared-effects.js';
@@ -27,11 +28,16 @@ import { WriterElection } from './writer-election.js';
 /** Attempts to read a log from which the writer removes entries meanwhile. */
 const ATTEMPTS = 10;
 
-/** By default, no snapshot is saved before: a process that opens the log reads so many blocks in less than a second. */
-const BLOCKS_PER_SNAPSHOT = 1000;
-
-/** The size of a block without batches: 300 in JetStream, and 500 in etcd with its key and index. */
-const EMPTY_BLOCK_BYTES = 500;
+/**
+ * A process that opens the log reads 1000 blocks in less than a second. A block without batches takes 300 bytes in
+ * JetStream, and 500 in etcd with its key and index. None is saved at closing: other processes may go on.
+ */
+const SNAPSHOT_LIMITS: GrowthLimits = {
+  bytesMin: 2 ** 18,
+  closingBytesMin: Infinity,
+  appendsMin: 1000,
+  appendBytes: 500,
+};
 
 export async function openSharedStore(
   settings: StoreSettings,
@@ -44,7 +50,7 @@ export async function openSharedStore(
     while (log.newest === undefined) await beginLog(log, plan.writers);
     const turns = new AppendTurns(log);
     log.onAppend = () => turns.recordStart();
-    const schedule = new SnapshotSchedule(plan.snapshotEvery, BLOCKS_PER_SNAPSHOT, EMPTY_BLOCK_BYTES);
+    const schedule = new SnapshotSchedule(plan.snapshotEvery, SNAPSHOT_LIMITS);
     const sharing: LogSharing = {
       turn: async () => (log.writer === ANY_PROCESS ? turns.next() : undefined),
       revert: (batches) => {

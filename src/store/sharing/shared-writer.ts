@@ -7,6 +7,7 @@ import type { Entry } from '../../log/byte-log.js';
 import { onAbort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import { SerialQueue } from '../../platform/serial-queue.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import { settlesWithin } from '../../platform/settles-within.js';
 import type { VerifiedSnapshot } from '../../projections/snapshots/verified-snapshot.js';
@@ -58,6 +59,8 @@ export class SharedWriter implements StoreWriter {
   #decoder: { readonly tables: number; readonly decode: (entry: Entry) => AnyBatch } | undefined;
   #following: Promise<void> = Promise.resolve();
   #closed: Promise<void> | undefined;
+  readonly #markers = new SerialQueue();
+  #nextMarker: Promise<void> | undefined;
   #upgradeFailure: { readonly error: unknown } | undefined;
 
   constructor(shared: SharedWriterParts) {
@@ -162,7 +165,13 @@ export class SharedWriter implements StoreWriter {
   async sync(): Promise<void> {
     this.#parts.parts.streams.checkOpen();
     const last = await this.#parts.log.lastIndex();
-    await (last === undefined ? this.#appendMarker() : this.#waitFor(last));
+    if (last !== undefined) return this.#waitFor(last);
+    // All calls that were made before a marker is appended can wait for the same one.
+    this.#nextMarker ??= this.#markers.run(() => {
+      this.#nextMarker = undefined;
+      return this.#appendMarker();
+    });
+    return this.#nextMarker;
   }
 
   async #appendMarker(): Promise<void> {
@@ -173,6 +182,8 @@ export class SharedWriter implements StoreWriter {
         await log.appendMarker();
         return;
       } catch (error) {
+        // Whether the empty block was stored does not matter to callers.
+        this.#parts.parts.streams.checkOpen();
         if (!(error instanceof LogMoved)) throw error;
         await this.#waitFor(next);
       }
@@ -258,8 +269,10 @@ export class SharedWriter implements StoreWriter {
   /** Ends the store, because the log cannot be read any more. */
   #fail(error: unknown): void {
     if (this.#isOver()) return;
-    const { parts, queue } = this.#parts;
+    const { parts, queue, election } = this.#parts;
     this.#ends.abort();
+    // Without heartbeats, another process takes over.
+    void election.close();
     queue.takeBack(() => new MemoirError('LogRefused', 'the log cannot be read any more', { cause: error }));
     parts.settings.onError(error);
     parts.streams.close();

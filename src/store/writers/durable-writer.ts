@@ -31,6 +31,10 @@ export interface DurableWriterParts {
   readonly compacts: boolean;
 }
 
+/** What a transaction returned: its batch, unless it was empty. */
+type Outcome = { readonly appended?: false; readonly repeated?: true };
+type Thrown = { readonly error: unknown };
+
 /** Snapshots kept beside the log: if the newest is damaged, the one before it is used. */
 const SNAPSHOTS_KEPT = 2;
 
@@ -92,19 +96,22 @@ export class DurableWriter implements StoreWriter {
     return this.#transact(body, options, false);
   }
 
-  async #transact(body: AnyBody, options: AnyTransactOptions, isMeasured: boolean): Promise<unknown> {
-    const { streams, transactions, writes } = this.#parts;
+  #transact(body: AnyBody, options: AnyTransactOptions, isMeasured: boolean): Promise<unknown> {
+    const { transactions } = this.#parts;
     // A fold must not read the clock, not even by a transaction that is refused because it is in one.
     const start = isMeasured && !transactions.isRunning ? platform.elapsed() : undefined;
-    let value: { readonly appended?: false; readonly repeated?: true } | undefined;
-    let thrown: { readonly error: unknown } | undefined;
     try {
-      try {
-        this.checkWritable();
-        value = transactions.run(body, options) as typeof value;
-      } catch (error) {
-        thrown = { error };
-      }
+      this.checkWritable();
+      return this.#settle(transactions.run(body, options) as Outcome, undefined, isMeasured, start);
+    } catch (error) {
+      return this.#settle(undefined, { error }, isMeasured, start);
+    }
+  }
+
+  /** Waits for the log. A function of its own, since each call keeps all variables of an async function in memory. */
+  async #settle(value: Outcome | undefined, thrown: Thrown | undefined, isMeasured: boolean, start?: number) {
+    const { streams, writes } = this.#parts;
+    try {
       // Promises settle in the order of the calls, so errors and empty transactions wait for earlier batches, too.
       await this.#queue.waitForPending(
         value !== undefined && value.appended === undefined && value.repeated === undefined,
@@ -209,11 +216,21 @@ export class DurableWriter implements StoreWriter {
     streams.close();
     await this.#logWork.whenIdle();
     await this.#queue.whenAppended();
+    await this.#saveAtClose();
     try {
       await this.#durableLog.close();
     } finally {
       this.#parts.log.close();
     }
+  }
+
+  /** If the log has grown, saves a snapshot with which the store opens faster. */
+  async #saveAtClose(): Promise<void> {
+    if (!this.#schedule.isDueAtClose || this.#queue.hasFailed) return;
+    await this.#save().catch((error: unknown) => {
+      // A failure of the log has been reported already.
+      if (!this.#queue.hasFailed) this.#parts.settings.onError(error);
+    });
   }
 
   /** Starts a snapshot if one is due. */

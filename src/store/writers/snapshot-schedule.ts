@@ -1,7 +1,23 @@
 import type { Entry, SnapshotEvery } from '../../log/byte-log.js';
 
-/** By default, no snapshot is saved before the log has grown by this many bytes. */
-const GROWTH_BYTES_MIN = 2 ** 18;
+/** When a snapshot is due if the caller has not said so. */
+export interface GrowthLimits {
+  /** Not before the log has grown by this many bytes. */
+  readonly bytesMin: number;
+  /** The same when the store is closed. Then, no snapshot is saved after `bytesMin`, since that could take long. */
+  readonly closingBytesMin: number;
+  /** Not before this many appends, unless they are large. */
+  readonly appendsMin: number;
+  /** What the log stores for each append beside its batches. */
+  readonly appendBytes: number;
+}
+
+/**
+ * For a log that only one process writes. SQLite moves its log into the database at the same size (1000 pages of
+ * 4 KiB: https://sqlite.org/wal.html#automatic_checkpoint), and so does LevelDB (`write_buffer_size` in
+ * include/leveldb/options.h).
+ */
+const LIMITS: GrowthLimits = { bytesMin: 2 ** 22, closingBytesMin: 2 ** 18, appendsMin: 0, appendBytes: 0 };
 
 /** With this many bytes, the number of appends no longer matters. */
 const ENOUGH_BYTES = 2 ** 23;
@@ -9,8 +25,7 @@ const ENOUGH_BYTES = 2 ** 23;
 /** Decides when a snapshot is saved beside the log. */
 export class SnapshotSchedule {
   readonly #every: SnapshotEvery | undefined;
-  readonly #appendsMin: number;
-  readonly #appendBytes: number;
+  readonly #limits: GrowthLimits;
   /** Appends since the last snapshot was begun. */
   #appends = 0;
   /** Batches since the last snapshot was begun, and their bytes. */
@@ -21,26 +36,29 @@ export class SnapshotSchedule {
   /** True while upgrades run: a snapshot would lack old fields that they read. */
   isPaused = false;
 
-  /**
-   * @param every undefined to save one whenever the log has grown by the size of the last one
-   * @param appendsMin then, not before this many appends, unless they are large
-   * @param appendBytes what the log stores for each append beside its batches
-   */
-  constructor(every: SnapshotEvery | undefined, appendsMin = 0, appendBytes = 0) {
+  /** @param every undefined to save one whenever the log has grown by the size of the last one, within the limits */
+  constructor(every: SnapshotEvery | undefined, limits = LIMITS) {
     this.#every = every;
-    this.#appendsMin = appendsMin;
-    this.#appendBytes = appendBytes;
+    this.#limits = limits;
   }
 
   get isDue(): boolean {
     if (this.isPaused) return false;
     if (this.#every === undefined) {
-      const growth = this.#bytes + this.#appends * this.#appendBytes;
-      if (this.#appends < this.#appendsMin && growth < ENOUGH_BYTES) return false;
-      return growth >= Math.max(GROWTH_BYTES_MIN, this.#snapshotBytes);
+      const { bytesMin, appendsMin, appendBytes } = this.#limits;
+      const growth = this.#bytes + this.#appends * appendBytes;
+      if (this.#appends < appendsMin && growth < ENOUGH_BYTES) return false;
+      return growth >= Math.max(bytesMin, this.#snapshotBytes);
     }
     const { batches = Infinity, bytes = Infinity } = this.#every;
     return this.#batches >= batches || this.#bytes >= bytes;
+  }
+
+  /** Whether to save a snapshot when the store is closed. Only a small one, which takes about 0.1 s. */
+  get isDueAtClose(): boolean {
+    const { bytesMin, closingBytesMin } = this.#limits;
+    if (this.isPaused || this.#every !== undefined || this.#bytes >= bytesMin) return false;
+    return this.#bytes >= Math.max(closingBytesMin, this.#snapshotBytes);
   }
 
   /** Counts the batches of an append after the last snapshot. */

@@ -46,8 +46,8 @@ export class ReadCheck {
 
   /** Compares the next batch. */
   step(): ReadConflict | undefined {
-    const { engine, committer, reads } = this.#parts;
-    this.#ranges ??= new ConflictCheck(engine, reads.reads());
+    const { committer, reads } = this.#parts;
+    this.#ranges ??= new ConflictCheck(reads.reads());
     const batch = committer.find(++this.#checked);
     if (batch === undefined) return REVERTED;
     const change = this.#ranges.firstConflict(batch);

@@ -21,6 +21,7 @@ import {
 } from './commit-errors.js';
 import { CommitCounts, type Committer } from './committer.js';
 import { encodeBatch } from './encode-batch.js';
+import type { LogSharing } from './log-sharing.js';
 import type { PendingBatch as Pending } from './pending-batch.js';
 
 export interface CommitQueueParts {
@@ -42,16 +43,6 @@ export interface CommitQueueParts {
   readonly pendingBytesMax: number;
   /** Only for a log that other processes write to, too. */
   readonly sharing?: LogSharing;
-}
-
-/** What a log that several processes write needs. The queue continues after a failed append. */
-export interface LogSharing {
-  /** Called before each append. Resolves when it is this process's turn. */
-  readonly turn: () => Promise<void>;
-  /** Reverts batches that will not be in the log, oldest first. */
-  readonly revert: (batches: readonly AnyBatch[]) => void;
-  /** The time after which callers no longer wait for an append, in ms. */
-  readonly timeoutMs: number;
 }
 
 /** A caller that waits for the batches up to an offset. */
@@ -128,6 +119,10 @@ export class CommitQueue implements Committer {
   /** Every batch in a durable log has an id, so that a caller who does not know its outcome can look for it. */
   generateId(): string {
     return generateId(this.#parts.randomId(), this.head + 1);
+  }
+
+  get hasFailed(): boolean {
+    return this.#failure !== undefined;
   }
 
   /** @throws `LogRefused` if the log has failed; `PendingFull` */

@@ -5,7 +5,7 @@ import { compareKeys, toKey, type Key } from '../../codecs/keys/key.js';
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import { isPlainObject, refuseHiddenData } from '../../codecs/values/plain-data.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
-import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
+import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import { deleteRows } from '../references/delete-referrers.js';
@@ -25,79 +25,100 @@ export class UntypedTableWriter extends UntypedTableReader {
     this.#tx = tx;
   }
 
+  // A closure for each statement would be an eighth of a write's garbage.
+  /* oxlint-disable typescript/unbound-method -- `#statement` binds them */
+
   insert(row: unknown): Row {
-    return this.#statement(() => {
-      const { normal, key } = this.#normalize(row);
-      const slot = this.table.slotOf(key);
-      const present = slot < 0 ? undefined : this.table.rows.at(slot);
-      if (present !== undefined) throw uniqueViolation(this.table, PRIMARY, key, present);
-      return writeRow(this.#tx, this.table, normal, key, slot);
-    });
+    return this.#statement(this.#insert, row);
   }
 
   put(row: unknown): Row {
-    return this.#statement(() => {
-      const { normal, key } = this.#normalize(row);
-      return writeRow(this.#tx, this.table, normal, key, this.table.slotOf(key));
-    });
+    return this.#statement(this.#put, row);
   }
 
   update(key: unknown, change: unknown): Row {
-    return this.#statement(() => {
-      const own = this.table.toPrimaryKey(key);
-      const slot = this.table.slotOf(own);
-      if (slot >= 0) this.table.prefetch(slot);
-      const before = (slot < 0 ? undefined : this.table.rows.at(slot)) ?? this.notFound(PRIMARY, own);
-      const normal =
-        typeof change === 'function'
-          ? this.#normalForm((change as (row: Row) => unknown)(before), before)
-          : this.#patched(before, change);
-      this.#checkSameKey(own, before, normal);
-      return writeRow(this.#tx, this.table, normal, own, slot);
-    });
+    return this.#statement(this.#update, key, change);
   }
 
   delete(key: unknown): boolean {
-    return this.#statement(() => {
-      const own = this.table.toPrimaryKey(key);
-      const slot = this.table.slotOf(own);
-      if (slot < 0 || this.table.rows.at(slot) === undefined) return false;
-      this.table.prefetch(slot);
-      if (this.#tx.engine.references?.hasTarget(this.table.name) === true) deleteRows(this.#tx, this.table, [own]);
-      else removeRow(this.#tx, this.table, slot);
-      return true;
-    });
+    return this.#statement(this.#delete, key);
   }
 
   deleteRange(...args: readonly [unknown?, unknown?]): number {
-    return this.#statement(() => {
-      const keys = Array.from(this.pass(this.planFor(args, {})), (row) => this.table.keyOf(row));
-      deleteRows(this.#tx, this.table, keys);
-      return keys.length;
-    });
+    return this.#statement(this.#deleteRange, ...args);
+  }
+
+  /* oxlint-enable typescript/unbound-method */
+
+  #insert(row: unknown): Row {
+    const normal = this.#normalForm(row);
+    const key = this.#keyOf(normal);
+    const slot = this.table.slotOf(key);
+    const present = slot < 0 ? undefined : this.table.rows.at(slot);
+    if (present !== undefined) throw uniqueViolation(this.table, PRIMARY, key, present);
+    return writeRow(this.#tx, this.table, normal, key, slot);
+  }
+
+  #put(row: unknown): Row {
+    const normal = this.#normalForm(row);
+    const key = this.#keyOf(normal);
+    return writeRow(this.#tx, this.table, normal, key, this.table.slotOf(key));
+  }
+
+  #update(key: unknown, change: unknown): Row {
+    const own = this.table.toPrimaryKey(key);
+    const slot = this.table.slotToWrite(own);
+    const before = (slot < 0 ? undefined : this.table.rows.at(slot)) ?? this.notFound(PRIMARY, own);
+    const normal =
+      typeof change === 'function'
+        ? this.#normalForm((change as (row: Row) => unknown)(before), before)
+        : this.#patched(before, change);
+    this.#checkSameKey(own, before, normal);
+    return writeRow(this.#tx, this.table, normal, own, slot);
+  }
+
+  #delete(key: unknown): boolean {
+    const own = this.table.toPrimaryKey(key);
+    const slot = this.table.slotToWrite(own);
+    if (slot < 0 || this.table.rows.at(slot) === undefined) return false;
+    if (this.#tx.engine.references?.hasTarget(this.table.name) === true) deleteRows(this.#tx, this.table, [own]);
+    else removeRow(this.#tx, this.table, slot);
+    return true;
+  }
+
+  #deleteRange(name: unknown, range: unknown): number {
+    const keys = Array.from(this.pass(this.planFor([name, range], {})), (row) => this.table.keyOf(row));
+    deleteRows(this.#tx, this.table, keys);
+    return keys.length;
   }
 
   /** Runs a statement. If it throws, undoes its writes and records the error. */
-  #statement<A>(run: () => A): A {
+  #statement<A>(run: (this: this, first: unknown, second: unknown) => A, first?: unknown, second?: unknown): A {
     const tx = this.#tx;
     tx.assertOpen();
     const { engine, bytes, changes } = tx;
     const { savepoint } = engine;
     tx.statements++;
     try {
-      const result = run();
+      const result = run.call(this, first, second);
       tx.statements--;
       return result;
     } catch (error) {
-      if (isStackFull(error)) throw tx.abort(error);
-      engine.rollback(savepoint);
-      tx.statements--;
-      tx.bytes = bytes;
-      tx.changes = changes;
-      const blamed = toMemoirError(error, `a row of ${this.table.name}`, { table: this.table.name });
-      if (blamed instanceof MemoirError && !tx.violations.includes(blamed)) tx.violations.push(blamed);
-      throw blamed;
+      throw this.#undo(error, savepoint, bytes, changes);
     }
+  }
+
+  /** Undoes a statement that threw, and returns its error. A separate method, so that V8 inlines the other one. */
+  #undo(error: unknown, savepoint: number, bytes: number, changes: number): unknown {
+    const tx = this.#tx;
+    if (isStackFull(error)) return tx.abort(error);
+    tx.engine.rollback(savepoint);
+    tx.statements--;
+    tx.bytes = bytes;
+    tx.changes = changes;
+    const blamed = toMemoirError(error, `a row of ${this.table.name}`, { table: this.table.name });
+    if (blamed instanceof MemoirError && !tx.violations.includes(blamed)) tx.violations.push(blamed);
+    return blamed;
   }
 
   #patched(before: Row, patch: unknown): Row {
@@ -111,17 +132,12 @@ export class UntypedTableWriter extends UntypedTableReader {
       if (this.#tx.development) refuseHiddenData(patch, 'RowInvalid');
       return this.#callCodec({ ...before, ...patch }, before);
     } catch (error) {
-      throw this.#toRowInvalid(error);
+      throw this.#toRowInvalid(error, patch);
     }
   }
 
-  #normalize(row: unknown): { readonly normal: Row; readonly key: Key } {
-    const normal = this.#normalForm(row);
-    return { normal, key: this.#keyOf(normal) };
-  }
-
   #keyOf(normal: Row): Key {
-    return toKey(this.table.keyOf(normal), { table: this.table.name, index: PRIMARY });
+    return toKey(this.table.keyOf(normal), this.table.primary.place);
   }
 
   #checkSameKey(own: Key, before: Row, normal: Row): void {
@@ -143,7 +159,7 @@ export class UntypedTableWriter extends UntypedTableReader {
       if (this.#tx.development) refuseHiddenData(row, 'RowInvalid');
       return this.#callCodec(row, before);
     } catch (error) {
-      throw this.#toRowInvalid(error);
+      throw this.#toRowInvalid(error, row);
     }
   }
 
@@ -154,7 +170,8 @@ export class UntypedTableWriter extends UntypedTableReader {
   }
 
   /** Wraps what reading a caller's object threw: a getter can throw anything, and a cycle overflows a codec's stack. */
-  #toRowInvalid(error: unknown): unknown {
+  #toRowInvalid(thrown: unknown, given: unknown): unknown {
+    const error = blameDepth(thrown, given, 'RowInvalid');
     if (error instanceof ValueError || error instanceof MemoirError) return error;
     return new MemoirError('RowInvalid', `a row of ${this.table.name} cannot be read: ${show(messageOf(error))}`, {
       table: this.table.name,

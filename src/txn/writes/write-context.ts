@@ -1,5 +1,4 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { sizeOf } from '../../codecs/values/plain-data.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { ReadContext } from '../../projections/queries/read-context.js';
 import type { Engine } from '../../projections/tables/engine.js';
@@ -53,7 +52,7 @@ export interface WriteContext extends ReadContext {
 export function chargeWrite(tx: WriteContext, table: TableState, slot: number, row: Row | undefined): void {
   const { rowBytesMax, batchChangesMax, batchBytesMax } = tx.limits;
   // A deleted row keeps its size until it leaves the history.
-  const bytes = sizeOf(row ?? table.rows.at(slot));
+  const bytes = table.rowSize.of(row ?? table.rows.at(slot)!);
   if (row !== undefined && bytes > rowBytesMax) throw rowTooLarge(table.name, bytes, rowBytesMax);
   tx.bytes += bytes;
   if (slot < 0 || table.newestWrite(slot) < 0) tx.changes++;

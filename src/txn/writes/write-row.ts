@@ -1,6 +1,6 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
-import { equalPlain } from '../../codecs/values/equality.js';
+import { equalFields } from '../../codecs/values/equality.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import type { TableState } from '../../projections/tables/table-state.js';
@@ -17,7 +17,7 @@ import { chargeWrite, type WriteContext } from './write-context.js';
  */
 export function writeRow(tx: WriteContext, table: TableState, row: Row, key: Key, slot: number): Row {
   const present = slot < 0 ? undefined : table.rows.at(slot);
-  if (present !== undefined && equalPlain(present, row)) return present;
+  if (present !== undefined && equalFields(present, row)) return present;
   if (present !== undefined) keepUnknownFields(present, row);
   if (tx.development) freezePlain(row);
   const { engine } = tx;

@@ -12,6 +12,8 @@ import { json } from '../../../src/codecs/json/json-codec.js';
 import { shapeOf } from '../../../src/codecs/shapes/shape-from-codec.js';
 import type { Codec } from '../../../src/codecs/values/codec.js';
 import { equalPlain } from '../../../src/codecs/values/equality.js';
+import { sizeOf } from '../../../src/codecs/values/plain-data.js';
+import { rowSizer } from '../../../src/codecs/values/row-sizer.js';
 import { TraversalLimits } from '../../../src/codecs/values/traversal-limits.js';
 import { normalizer, type Normalize } from '../../../src/codecs/values/validate-and-copy.js';
 import { MemoirError } from '../../../src/platform/errors.js';
@@ -72,7 +74,7 @@ function expectEqual(a: Outcome, b: Outcome): void {
   expect(Object.keys(a.value ?? {})).toEqual(Object.keys(b.value ?? {}));
 }
 
-it('generated code returns the same rows, errors and bytes as the code without generation', () => {
+it('generated code returns the same rows, errors, sizes and bytes as the code without generation', () => {
   const values = fc.oneof(plain, fc.constant(undefined));
   fc.assert(
     fc.property(fc.integer(), fc.nat(), values, (seed, at, value) => {
@@ -90,6 +92,7 @@ it('generated code returns the same rows, errors and bytes as the code without g
         const { value: bytes } = encode(codec);
         expect(withoutCodeGeneration(() => encode(twin)).value).toEqual(bytes);
         if (bytes === undefined) continue;
+        expect(rowSizer(shapeOf(codec))(base)).toBe(sizeOf(base));
         const written = JSON.parse(new ByteReader(bytes).string()) as Row;
         for (const parsed of [written, changed(written, at, undefined), { ...written, more: 1 }]) {
           const decode = (of: Codec) => outcomeOf(() => decodeRow(of, JSON.stringify(parsed))) as Outcome;

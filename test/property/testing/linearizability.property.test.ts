@@ -77,7 +77,7 @@ describe('the linearizability checker', () => {
         expect(linearizable([...violation.explained], register)).toBeUndefined();
         expect(history).toContain(violation.unexplained);
       }),
-      { numRuns: runs(300) },
+      { numRuns: runs(600) },
     );
     expect(Math.min(verdicts.yes, verdicts.no)).toBeGreaterThan(10);
   });

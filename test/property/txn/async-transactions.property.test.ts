@@ -166,7 +166,8 @@ async function pause(count: number): Promise<void> {
   for (let i = 0; i < count; i++) await Promise.resolve();
 }
 
-async function checkLinearizability(isDurable: boolean, numRuns: number): Promise<void> {
+/** @param endOnFailure true to look for no smaller case if one fails */
+async function checkLinearizability(isDurable: boolean, numRuns: number, endOnFailure = false): Promise<void> {
   await fc.assert(
     fc.asyncProperty(fc.array(transaction, { minLength: 2, maxLength: 7, size: 'max' }), async (transactions) => {
       // A store in memory returns its results synchronously, but they can be awaited, too.
@@ -202,7 +203,7 @@ async function checkLinearizability(isDurable: boolean, numRuns: number): Promis
       expect(store.holders()).toEqual([]);
       await store.close();
     }),
-    { numRuns },
+    { numRuns, endOnFailure },
   );
 }
 
@@ -214,7 +215,7 @@ describe('concurrent transactions', () => {
   it('are not linearizable without the check of their reads', async () => {
     const unchecked = vi.spyOn(ReadCheck.prototype, 'isDone', 'get').mockReturnValue(true);
     try {
-      await expect(checkLinearizability(false, 1000)).rejects.toThrow('Property failed');
+      await expect(checkLinearizability(false, 1000, true)).rejects.toThrow('Property failed');
     } finally {
       unchecked.mockRestore();
     }

@@ -65,6 +65,9 @@ type Check = (options: Options) => Options;
 const checked: Check = (options) => options;
 const unchecked: Check = () => ({});
 
+/** Looks for no smaller case if one fails that must. */
+const settings = (check: Check, numRuns: number) => ({ numRuns, endOnFailure: check === unchecked });
+
 function errorThrownBy(run: () => unknown): MemoirError | undefined {
   try {
     run();
@@ -107,7 +110,7 @@ function checkQueries(check: Check, numRuns: number) {
         expect(store.head).toBe(head);
       }
     }),
-    { numRuns },
+    settings(check, numRuns),
   );
 }
 
@@ -154,7 +157,7 @@ async function checkBudgets(check: Check, numRuns: number, expectation: 'query' 
       store.check();
       await store.close();
     }),
-    { numRuns },
+    settings(check, numRuns),
   );
 }
 

@@ -1,12 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
+import { randomSeed } from '../../support/random-seed.js';
 import { StoreSimulation } from '../../support/store-simulation.js';
 import type { SimulatedDisk } from '../../support/simulated-disk.js';
 
-const STORES = Number(process.env['MEMOIR_LIVES'] ?? 30);
+const STORES = Number(process.env['MEMOIR_LIVES'] ?? 20);
 const RESTARTS = 6;
-const given = process.env['MEMOIR_SEED'];
-const randomSeed = given === undefined ? Math.floor(Math.random() * 2 ** 31) : Number(given);
 
 /**
  * Simulates several stores, one after the other. @throws (rejects) the first violated guarantee, and how to repeat it

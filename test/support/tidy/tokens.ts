@@ -1,4 +1,4 @@
-import { type Node, type Parsed, type Source, walk } from '../source.js';
+import type { Node, Parsed, Source } from '../source.js';
 
 const LINES_MAX = 400;
 const COLUMNS_MAX = 120;
@@ -28,7 +28,7 @@ export function markProblems(files: readonly Parsed[]): string[] {
       const mark = /\b(TODO|FIXME|XXX)\b/.exec(text);
       return mark === null ? [] : [`${file.path}:${file.lineOf(start + mark.index)} says ${mark[1]}`];
     }),
-    ...[...walk(file.root)]
+    ...file.nodes
       .filter((node) => node.type === 'TSAnyKeyword')
       .map((node) => `${file.path}:${file.lineOf(node.start)} has the type any`),
   ]);
@@ -39,9 +39,9 @@ export function dateProblems(files: readonly Parsed[]): string[] {
   return files
     .filter((file) => file.path !== 'src/platform/purity-guard.ts')
     .flatMap((file) =>
-      [...walk(file.root)]
+      file.nodes
         .filter(
-          (node) => /^(new )?Date(\(\))?$/.test(file.text.slice(node.start, node.end)) && /^(New|Call)/.test(node.type),
+          (node) => /^(New|Call)/.test(node.type) && /^(new )?Date(\(\))?$/.test(file.text.slice(node.start, node.end)),
         )
         .map((node) => `${file.path}:${file.lineOf(node.start)} reads the clock`),
     );
@@ -50,7 +50,7 @@ export function dateProblems(files: readonly Parsed[]): string[] {
 /** Tests whose title contains `should`. */
 export function testNameProblems(files: readonly Parsed[]): string[] {
   return files.flatMap((file) =>
-    [...walk(file.root)].flatMap((node) => {
+    file.nodes.flatMap((node) => {
       if (node.type !== 'CallExpression') return [];
       const callee = file.text.slice((node['callee'] as Node).start, (node['callee'] as Node).end);
       const title = (node['arguments'] as Node[])[0];

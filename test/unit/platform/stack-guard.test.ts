@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { commandOn, createFsm } from '../../../src/fsm.js';
-import { createStore, table, type MemoirError } from '../../../src/index.js';
+import { createStore, isStackFull, table, type MemoirError } from '../../../src/index.js';
 import { nearStackLimit } from '../../support/stack-limit.js';
 
 const Row = t.strict({ id: t.string, name: t.string, n: t.number, tags: t.readonlyArray(t.string) });
@@ -41,6 +41,20 @@ const STATEMENTS: Readonly<Record<string, (rows: Writes, i: number) => unknown>>
     return rows.update(`r${i % 100}`, change as never);
   },
 };
+
+// The first tests of this file: V8 compiles a function at its first call, for which it needs a lot of stack.
+describe('the first statement of its kind, near the stack limit, after many others', () => {
+  it.each(['an update', 'a delete'])('runs completely or not at all: %s', (name) => {
+    const store = open();
+    for (let i = 0; i < 6000; i++) store.transact((tx) => tx.rows.insert(rowOf(i)));
+    let i = 0;
+    nearStackLimit(DEPTHS, () => store.transact((tx) => STATEMENTS[name]!(tx.rows, i++)));
+    store.check();
+    store.transact((tx) => tx.rows.put(rowOf(6000)));
+    store.check();
+    expect(store.head).toBeGreaterThan(6001);
+  });
+});
 
 describe('a statement near the stack limit', () => {
   it.each(Object.entries(STATEMENTS))(
@@ -103,6 +117,32 @@ describe('a statement near the stack limit', () => {
     const body = () => store.with((tx) => nearStackLimit(DEPTHS, () => tx.rows.put(rowOf(1))));
     expect(body).toThrow(expect.objectContaining({ code: 'StackFull' }) as Error);
     store.check();
+  });
+});
+
+describe('nested data near the stack limit', () => {
+  const nested = (levels: number): unknown => (levels === 0 ? 'x' : [nested(levels - 1)]);
+  const data = nested(250);
+
+  it('roll back the transaction, whether a field or the whole row overflows the stack', () => {
+    const docs = table(t.strict({ id: t.string, data: t.unknown }), { primaryKey: 'id' });
+    const store = createStore({ tables: { docs }, events: { Noted: t.strict({ data: t.unknown }) } });
+    const codes = new Set<unknown>();
+    const near = (run: () => unknown) => () =>
+      nearStackLimit(DEPTHS, () => {
+        try {
+          run();
+        } catch (error) {
+          codes.add((error as MemoirError).code);
+          throw error;
+        }
+      });
+    const full = expect.objectContaining({ code: 'StackFull' }) as Error;
+    expect(() => store.transact((tx) => near(() => tx.docs.put({ id: 'a', data }))())).toThrow(full);
+    expect(() => store.transact((tx) => near(() => tx.emit('Noted', { data }))())).toThrow(full);
+    expect([...codes]).not.toContain('RowInvalid');
+    expect([...codes]).not.toContain('EventInvalid');
+    expect(store.head).toBe(0);
   });
 });
 
@@ -195,5 +235,43 @@ describe('a command near the stack limit', () => {
     fsm.store.check();
     expect([contents(fsm.store), fsm.stateHash()]).toEqual(before);
     expect(fsm.appliedIndex).toBe(1);
+  });
+});
+
+describe('isStackFull', () => {
+  it('returns false for an error that is its own cause, as a body may throw', () => {
+    const error = new Error('a loop');
+    error.cause = new Error('its cause', { cause: error });
+    expect(isStackFull(error)).toBe(false);
+    const store = open();
+    const update = (): never => {
+      throw error;
+    };
+    store.transact((tx) => tx.rows.put(rowOf(1)));
+    expect(() => store.transact((tx) => tx.rows.update('r1', update))).toThrow(error);
+  });
+
+  it('returns false for an error that throws when it is read, so that a body can go on', () => {
+    const refuse = (): never => {
+      throw new Error('no');
+    };
+    const odd = [
+      new Proxy(new Error('a proxy'), { getPrototypeOf: refuse }),
+      Object.defineProperty(new Error('a getter'), 'cause', { get: refuse }),
+    ];
+    const store = open();
+    store.transact((tx) => tx.rows.put(rowOf(1)));
+    for (const error of odd) {
+      expect(isStackFull(error)).toBe(false);
+      const update = (): never => {
+        throw error;
+      };
+      store.transact((tx) => {
+        expect(() => tx.rows.update('r1', update)).toThrow();
+        tx.rows.put(rowOf(2));
+      });
+      expect(store.now().rows.count()).toBe(2);
+      store.transact((tx) => tx.rows.delete('r2'));
+    }
   });
 });

@@ -259,8 +259,8 @@ describe('a log that fails outside an append', () => {
     void put(store, 'b').catch(() => undefined);
     await tick();
     const restored = store.restore(bytes);
-    await tick();
-    await tick();
+    // The snapshot is read in time slices. Their number depends on the load of the machine.
+    for (let slice = 0; slice < 20; slice++) await tick();
     medium.failSync();
     unblock();
     await expect(restored).rejects.toMatchObject({ code: 'Aborted' });

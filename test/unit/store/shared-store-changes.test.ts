@@ -24,15 +24,16 @@ const closing = <S extends { close(): Promise<void> }>(store: S) => {
 describe('processes with different versions of a program', () => {
   it('keep the tables of each other, also in snapshots', async () => {
     const medium = new BlockMedium();
-    const open = async () => closing(await openStore({ tables: { accounts, notes }, log: logIn(medium) }));
-    const older = closing(await openStore({ tables: { accounts }, log: logIn(medium) }));
+    const log = logIn(medium, { takeoverMs: 300 });
+    const open = async () => closing(await openStore({ tables: { accounts, notes }, log }));
+    const older = closing(await openStore({ tables: { accounts }, log }));
     await older.transact((tx) => tx.accounts.insert({ id: 'a', balance: 1 }));
     const newer = await open();
     await older.close();
     await expect.poll(() => newer.role).toBe('writer');
     await newer.transact((tx) => tx.notes.insert({ no: 1, text: 'of the newer version' }));
 
-    const again = closing(await openStore({ tables: { accounts }, log: logIn(medium) }));
+    const again = closing(await openStore({ tables: { accounts }, log }));
     await newer.close();
     await expect.poll(() => again.role).toBe('writer');
     await again.transact((tx) => tx.accounts.update('a', { balance: 2 }));
@@ -81,12 +82,12 @@ describe('a store on a shared log', () => {
     const encode = vi.spyOn(BatchEncoder.prototype, 'write');
     onTestFinished(() => encode.mockRestore());
     const notesOf = (batch: number) => Array.from({ length: 1000 }, (_, i) => ({ no: i, text: `${batch}` }));
-    for (let i = 0; i < 8; i++)
+    for (let i = 0; i < 6; i++)
       await Promise.all(notesOf(i).map((note) => writing.transact((tx) => tx.notes.put(note), { meta: { i } })));
     await following.waitFor(writing.head);
     await sleep(20); // older batches are encoded in idle time
-    expect(encode).toHaveBeenCalledTimes(8000);
-    for (const offset of [1, 1500, 8000]) expect(following.batch(offset)).toStrictEqual(writing.batch(offset));
+    expect(encode).toHaveBeenCalledTimes(6000);
+    for (const offset of [1, 1500, 6000]) expect(following.batch(offset)).toStrictEqual(writing.batch(offset));
   });
 
   it('begins with the snapshot of another store', async () => {
@@ -175,6 +176,33 @@ describe('a store on a shared log', () => {
     ]);
     expect([...two.now().accounts.scan()]).toEqual([...one.now().accounts.scan()]);
     two.check();
+  });
+
+  it('appends one block for many calls of sync, if the database cannot tell which one is the last', async () => {
+    const medium = new BlockMedium();
+    const faults = { random: () => 1, staleRanges: 0.5 };
+    const log = sharedLog(() => Promise.resolve(medium.open(faults)), { name: 'test', writers: 'many' });
+    const open = async () => closing(await openStore({ tables: { accounts }, log }));
+    const [store, other] = [await open(), await open()];
+    const before = medium.last;
+    const first = Array.from({ length: 20 }, () => store.sync());
+    await other.transact((tx) => tx.accounts.insert({ id: 'a', balance: 1 }));
+    const second = Array.from({ length: 20 }, () => store.sync());
+    await Promise.all(second);
+    expect(store.now().accounts.get('a')?.balance).toBe(1);
+    await Promise.all(first);
+    expect(medium.last - before).toBeLessThanOrEqual(3);
+  });
+
+  it('rejects sync with StoreClosed if it closes before the database has answered', async () => {
+    const blocks = new BlockMedium().open({ random: () => 1, staleRanges: 0.5 });
+    const log = sharedLog(() => Promise.resolve(blocks), { name: 'test' });
+    const store = await openStore({ tables: { accounts }, log });
+    blocks.append = () => Promise.reject(new MemoirError('OutcomeUnknown', 'no answer'));
+    const syncing = expect(store.sync()).rejects.toMatchObject({ code: 'StoreClosed' });
+    await new Promise((resolve) => setTimeout(resolve, 10));
+    await store.close();
+    await syncing;
   });
 
   it('ends calls that wait for other processes when it closes', async () => {

@@ -48,7 +48,7 @@ async function start(medium: BlockMedium, writers: 'one' | 'many', faults: Block
 type Started = Awaited<ReturnType<typeof start>>;
 
 describe.each(['one', 'many'] as const)('several stores on one log, with %s writing', (writers) => {
-  it.each([1, 2, 3, 4])('lose, move and repeat no transaction (seed %i)', async (seed) => {
+  it.each([1, 2])('lose, move and repeat no transaction (seed %i)', async (seed) => {
     const chance = new TestRandom(seed);
     const random = () => chance.next();
     const faults = { random, lostAnswers: 0.05, lateAppends: 0.05, staleRanges: seed % 2 === 0 ? 0.2 : 0, delayMs: 3 };

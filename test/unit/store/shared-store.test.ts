@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { openStore, table } from '../../../src/index.js';
+import { MemoirError, openStore, table } from '../../../src/index.js';
 import type { BlockStore } from '../../../src/log/blocks/block-store.js';
 import { sharedLog, type SharedLogOptions } from '../../../src/log/blocks/shared-log.js';
 import { BlockMedium } from '../../support/memory-block-store.js';
@@ -118,6 +118,35 @@ describe('a store whose writer fails', () => {
       clearInterval(reading);
     }
     await Promise.all(others.map((store) => store.close()));
+  });
+
+  it('has another one if it cannot read the log any more', async () => {
+    const medium = new BlockMedium();
+    const blocks = medium.open();
+    let isDamaged = false;
+    const damaged = new Proxy(blocks, {
+      get: (_, name: keyof BlockStore) => {
+        const value = blocks[name];
+        if (typeof value !== 'function') return value;
+        if (name !== 'follow') return value.bind(blocks);
+        return async function* follow(...args: Parameters<BlockStore['follow']>) {
+          for await (const block of blocks.follow(...args)) {
+            if (isDamaged) throw new MemoirError('Damaged', 'block 3 cannot be read');
+            yield block;
+          }
+        };
+      },
+    });
+    const options = { name: 'test', takeoverMs: 100 };
+    const errors: unknown[] = [];
+    const onError = (error: unknown) => void errors.push(error);
+    const first = await openStore({ tables, log: sharedLog(() => Promise.resolve(damaged), options), onError });
+    const second = await open(medium);
+    isDamaged = true;
+    await first.transact((tx) => tx.accounts.put({ id: 'a', balance: 1 }));
+    await expect.poll(() => errors).toMatchObject([{ code: 'Damaged' }]);
+    await expect.poll(() => second.role, { timeout: 5000 }).toBe('writer');
+    await first.close();
   });
 });
 

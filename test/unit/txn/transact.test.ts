@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { createStore, table, type StoreOptions, type Transaction } from '../../../src/index.js';
+import { createStore, table, type StoreOptions, type Transaction, type ViewOf } from '../../../src/index.js';
 import { errorOf } from '../../support/thrown-errors.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } });
@@ -52,6 +52,17 @@ describe('transact with expect', () => {
     put('a');
     expect(errorOf(() => store.transact(mustNotRun, { expect: expected }))).toMatchObject(error);
     expect(store.head).toBe(1);
+  });
+
+  it('throws Conflict if a query reads an index that was added later, and has no key for a changed row', async () => {
+    const { store, put } = open();
+    put('a', -1);
+    store.transact((tx) => tx.items.delete('a'));
+    const indexed = await store.addIndex('items', 'byRoot', { by: ({ n }) => [Math.sqrt(n)] });
+    const query = (db: ViewOf<typeof indexed>) => db.items.count('byRoot');
+    expect(errorOf(() => indexed.transact(mustNotRun, { expect: { query, since: 0 } }))).toMatchObject({
+      ...{ code: 'Conflict', table: 'items', key: ['a'], offset: 1 },
+    });
   });
 });
 

@@ -3,15 +3,15 @@ import { isAbsolute, relative } from 'node:path';
 import { MemoirError } from '../../../platform/errors.js';
 import { readRange, removeIfExists, temporaryName, writeAll } from '../files/atomic-write.js';
 import { toMemoirError } from '../files/file-errors.js';
-import { snapshotName } from '../files/file-names.js';
+import { segmentsIn, snapshotName } from '../files/file-names.js';
 import type { FileLogSettings } from '../file-log-settings.js';
 import { openFileLog } from '../open-file-log.js';
-import { newestErasure } from '../erasure/newest-erasure.js';
 import { hasCode, listIfExists, type Disk } from '../host/disk.js';
 import { logFilesOf } from '../recovery/log-reset.js';
 import { isReplacing } from '../recovery/replacement-files.js';
 import { readShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import { verifyFileLog, type LogReport } from '../repair/verify.js';
+import { contentsId } from './contents-id.js';
 
 const CHUNK_BYTES = 2 ** 20;
 
@@ -86,17 +86,31 @@ function inOriginal(error: unknown, copy: string, from: string): unknown {
   });
 }
 
-/** Returns false if the writer has removed one of the files meanwhile, or replaced them to erase values. */
+/** Returns false if the writer has removed files that the copy needs, or replaced them by others. */
 async function copyFiles(disk: Disk, from: string, to: string): Promise<boolean> {
   const marker = await readShutdownMarker(disk, from);
   const { segments, snapshots, start } = logFilesOf(await disk.list(from), marker);
   try {
-    const erasure = await newestErasure(disk, from);
-    if (erasure === undefined) return false;
-    // Snapshots first: the segments, copied later, then hold the entries up to them.
-    for (const [offset, name] of snapshots) await copyFile(disk, `${from}/${name}`, `${to}/${snapshotName(offset)}`);
-    for (const [, name] of segments) await copyFile(disk, `${from}/${name}`, `${to}/${name}`);
-    if ((await newestErasure(disk, from)) !== erasure) return false;
+    const contents = await contentsId(disk, from);
+    if (contents === undefined) return false;
+    // Snapshots first: the segments, copied later, then hold the entries up to them. The newest files first, since the
+    // writer removes the oldest ones.
+    const states: number[] = [];
+    for (const [offset, name] of snapshots.toReversed())
+      if (await copyIfExists(disk, `${from}/${name}`, `${to}/${snapshotName(offset)}`)) states.push(offset);
+    let copied = 0;
+    for (const [, name] of segments.toReversed()) {
+      if (!(await copyIfExists(disk, `${from}/${name}`, `${to}/${name}`))) break;
+      copied++;
+    }
+    if (copied < segments.length || states.length < snapshots.length) {
+      const floor = segments.at(-copied)?.[0] ?? Infinity;
+      const oldest = segmentsIn(await disk.list(from))[0]?.[0] ?? Infinity;
+      // With older files still there, the missing one was not removed in the usual order: the log was reset or damaged.
+      if (copied === 0 || oldest < floor) return false;
+      if (floor > 1 && !states.some((offset) => offset >= floor - 1)) return false;
+    }
+    if ((await contentsId(disk, from)) !== contents) return false;
   } catch (error) {
     if (hasCode(error, 'ENOENT')) return false;
     throw error;
@@ -104,6 +118,17 @@ async function copyFiles(disk: Disk, from: string, to: string): Promise<boolean>
   // Without segments, only the marker tells where the log begins.
   if (start !== undefined && segments.length === 0) await writeShutdownMarker(disk, to, start);
   return true;
+}
+
+/** Returns false if the file does not exist. */
+async function copyIfExists(disk: Disk, from: string, to: string): Promise<boolean> {
+  try {
+    await copyFile(disk, from, to);
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return false;
+    throw error;
+  }
 }
 
 async function copyFile(disk: Disk, from: string, to: string): Promise<void> {

@@ -7,6 +7,7 @@ import { removeIfExists, writeAtomically } from '../files/atomic-write.js';
 import { damagedError } from '../files/file-errors.js';
 import type { DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
+import { endFormat1 } from '../recovery/end-format-1.js';
 import { commitReplacement, ERASED, replacementFolder, setAsideIn } from '../recovery/replacement-files.js';
 import { writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import { forEachFrame, HashChain, type EntryRef } from '../segments/hash-chain.js';
@@ -14,7 +15,6 @@ import {
   canContinue,
   encodeSegmentHeader,
   SALTED_FORMAT,
-  SEGMENT_FORMAT,
   saltFor,
   type FsyncPolicy,
   type SegmentHeader,
@@ -120,23 +120,10 @@ export class FolderRewrite {
       await disk.syncDir(dir);
     }
     removed.push(...setAsideIn(await disk.list(dir)));
-    if (newest === undefined || newest.header.format === '1') await this.#endFormat1(entry);
+    if (newest === undefined || newest.header.format === '1') await endFormat1(disk, dir, entry);
     this.isCommitted = true;
     await commitReplacement(disk, dir, this.#token);
     return { segments: [...this.#done.values()], files: { rewritten: this.#files, removed } };
-  }
-
-  /**
-   * Adds an empty segment of format 2 to the old files. If this process dies before all files are replaced, a release
-   * that knows only format 1 would ignore the new ones, and append to the old ones, which are then lost.
-   */
-  async #endFormat1({ lineage, policy, schema, last }: AppendedEntry): Promise<void> {
-    const { host, dir } = this.#parts;
-    const fields = { format: SEGMENT_FORMAT, lineage, policy, schema, erasure: 0, isKept: false };
-    const { name, header } = new Segment(
-      encodeSegmentHeader({ ...fields, base: last.offset + 1, previous: last.digest }),
-    );
-    await writeAtomically(host.disk, dir, name, [header.bytes]);
   }
 
   /** Removes what was written. If that fails, the next process that opens the log does it. */

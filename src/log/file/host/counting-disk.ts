@@ -14,6 +14,7 @@ export function countingDisk(disk: Disk, onRead: (bytes: number) => void): Disk 
     ...(disk.realPath && { realPath: (path) => disk.realPath!(path) }),
     ...(disk.blocking && { blocking: disk.blocking }),
     ...(disk.identity && { identity: (path) => disk.identity!(path) }),
+    ...(disk.exists && { exists: (path) => disk.exists!(path) }),
   };
 }
 

@@ -30,6 +30,8 @@ export interface Disk {
   realPath?(path: string): Promise<string>;
   /** Tells a file from another one that has replaced it. Rejects with `ENOENT` if there is no file. */
   identity?(path: string): Promise<FileIdentity>;
+  /** Whether a file exists; false if that is unknown. Returns no promise, because each append calls it. */
+  exists?(path: string): boolean;
   /** The same files without promises, for stores that are opened with `sync: true`. */
   readonly blocking?: SyncDisk;
 }
@@ -41,6 +43,7 @@ export interface SyncDisk {
   remove(path: string): void;
   syncDir(path: string): void;
   identity(path: string): FileIdentity;
+  exists(path: string): boolean;
 }
 
 /** A `DiskFile` without promises. */

@@ -56,9 +56,9 @@ export const nodeDisk: Disk = {
       return resolve(path);
     }
   },
-  // Each append calls this. The system has the answer in memory, so it takes 3 µs, instead of 50 µs through the
-  // thread pool of Node.
+  // The system has the answer in memory, so it takes 3 µs, instead of 50 µs through the thread pool of Node.
   identity: (path) => new Promise((found) => found(nodeSyncDisk.identity(path))),
+  exists: (path) => nodeSyncDisk.exists(path),
   async syncDir(path) {
     // Windows cannot sync a folder, and persists names without it
     if (process.platform === 'win32') return;

@@ -1,6 +1,7 @@
 import {
   closeSync,
   constants,
+  existsSync,
   fdatasyncSync,
   fstatSync,
   fsyncSync,
@@ -47,6 +48,7 @@ export const nodeSyncDisk: SyncDisk = {
     const { size, ino, birthtimeMs, ctimeMs } = statSync(path, { bigint: true });
     return { bytes: Number(size), inode: String(ino), bornAt: Number(birthtimeMs), changedAt: Number(ctimeMs) };
   },
+  exists: (path) => existsSync(path),
 };
 
 /** Whether an open file is found at a path. On Linux, /proc has its path, or says that it was removed: see proc(5). */

@@ -7,6 +7,14 @@ export interface Access {
   readonly assertHeld: () => void | Promise<void>;
 }
 
+export function accessTo(disk: Disk, lock: WriterLock): Access {
+  return { disk, assertHeld: () => (lock.isFresh(disk) ? undefined : lock.assertHeld()) };
+}
+
+export function syncAccessTo(disk: SyncDisk, lock: WriterLock): Access {
+  return { disk, assertHeld: () => (lock.isFresh(disk) ? undefined : lock.assertHeldNow(disk)) };
+}
+
 /**
  * The disk of the writer of a folder. It changes names of files only while the lock is held, so that a writer that was
  * taken over while it was paused does not replace or remove the files of the new one.
@@ -29,6 +37,7 @@ export function fencedDisk(disk: Disk, lock: WriterLock): Disk {
     }),
     ...(disk.blocking !== undefined && { blocking: fencedSyncDisk(disk.blocking, lock) }),
     ...(disk.identity !== undefined && { identity: (path: string) => disk.identity!(path) }),
+    ...(disk.exists !== undefined && { exists: (path: string) => disk.exists!(path) }),
   };
 }
 

@@ -6,7 +6,7 @@ import { equalBytes } from '../../format/frame.js';
 import { readIfExists, removeIfExists, writeAll, writeSteps } from '../files/atomic-write.js';
 import { refusedError } from '../files/file-errors.js';
 import { segmentsIn, snapshotsIn, TEMPORARY_SUFFIX } from '../files/file-names.js';
-import { hasCode, type DiskFile, type SyncDisk, type SyncDiskFile } from '../host/disk.js';
+import { hasCode, type Disk, type DiskFile, type SyncDisk, type SyncDiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
 import { decodeLockRecord, encodeLockRecord, otherFile, type FoundFolder, type LockRecord } from './lock-record.js';
 import { inspectLock } from './previous-owner.js';
@@ -47,7 +47,8 @@ export async function acquireWriterLock(host: Host, dir: string, takesOver = fal
       if (file !== undefined) return await WriterLock.start(host, lockPath(dir, highest + 1), file, record);
     }
   } finally {
-    await removeIfExists(host.disk, temporary);
+    // The lock may be held already. What is left is removed when the log is next opened.
+    await removeIfExists(host.disk, temporary).catch(() => undefined);
   }
   throw new MemoirError('LogLocked', `several processes are opening ${dir} for writing: try again later`, {
     file: dir,
@@ -137,6 +138,18 @@ export class WriterLock {
     return lock;
   }
 
+  /**
+   * A quick check for each append: true if no other process has taken over. Only the next heartbeat finds out that the
+   * folder was replaced by a copy, so this returns false while heartbeats are late.
+   */
+  isFresh(disk: Pick<Disk, 'exists'>): boolean {
+    return !this.#isLost && !this.#isLate && disk.exists?.(this.#path) === true;
+  }
+
+  get #isLate(): boolean {
+    return platform.elapsed() - this.#writtenAt > 2 * HEARTBEAT_MS;
+  }
+
   /** False once another process has taken over, or the folder was removed or replaced. */
   async isHeld(): Promise<boolean> {
     if (this.#isLost) return false;
@@ -165,8 +178,7 @@ export class WriterLock {
 
   /** Sends a heartbeat if the timer is late. Returns false if the lock file was overwritten. */
   #beatNow(disk: SyncDisk): boolean {
-    const isLate = platform.elapsed() - this.#writtenAt > 2 * HEARTBEAT_MS;
-    if (!isLate || this.#host.every === undefined) return true;
+    if (!this.#isLate || this.#host.every === undefined) return true;
     try {
       const file = disk.open(this.#path, 'change');
       try {

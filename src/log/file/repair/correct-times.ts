@@ -5,10 +5,11 @@ import { readSnapshotHeader } from '../../format/snapshot-decoder.js';
 import { readIfExists, writeAtomically } from '../files/atomic-write.js';
 import type { Host } from '../host/host.js';
 import { logFilesOf } from '../recovery/log-reset.js';
+import { endFormat1 } from '../recovery/end-format-1.js';
 import { commitReplacement, replacementFolder } from '../recovery/replacement-files.js';
 import { readShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-marker.js';
-import { forEachFrame, type EntryRef } from '../segments/hash-chain.js';
-import { encodeSegmentHeader, readSegmentHeader, saltFor } from '../segments/segment-header.js';
+import { forEachFrame, HashChain, type EntryRef } from '../segments/hash-chain.js';
+import { encodeSegmentHeader, readSegmentHeader, saltFor, type SegmentHeader } from '../segments/segment-header.js';
 import { SegmentReader } from '../segments/segment-reader.js';
 import { encodeGroup } from '../segments/segment-writer.js';
 import { runInSlices } from './file-report.js';
@@ -36,15 +37,27 @@ export async function correctTimes(
     await writeAtomically(disk, to, name, [corrected]);
   }
   let last: EntryRef | undefined = start;
-  for (const [, name] of segments) last = await correctSegment(host, dir, to, name, last, latest);
+  let newest: CorrectedSegment | undefined;
+  for (const [, name] of segments) ({ last } = newest = await correctSegment(host, dir, to, name, last, latest));
   if (last !== undefined)
     await writeShutdownMarker(disk, to, { ...last, lineage: host.token(), isReset: segments.length === 0 });
+  if (newest?.header.format === '1') {
+    await endFormat1(disk, to, { ...newest.header, last: newest.last });
+    await endFormat1(disk, dir, { ...newest.header, last: newest.original });
+  }
   const names = await disk.list(to);
   await commitReplacement(disk, dir, token);
   return names;
 }
 
-/** Writes a segment with corrected entries; returns the last one. */
+interface CorrectedSegment {
+  readonly header: SegmentHeader;
+  readonly last: EntryRef;
+  /** The last entry before the correction. */
+  readonly original: EntryRef;
+}
+
+/** Writes a segment with corrected entries. */
 async function correctSegment(
   host: Host,
   dir: string,
@@ -52,13 +65,14 @@ async function correctSegment(
   name: string,
   previous: EntryRef | undefined,
   latest: number,
-): Promise<EntryRef> {
+): Promise<CorrectedSegment> {
   const file = await host.disk.open(`${dir}/${name}`, 'read');
   try {
     const size = await file.size();
     const old = await readSegmentHeader(file, size);
     const header = previous === undefined ? old : encodeSegmentHeader({ ...old, previous: previous.digest });
     let last: EntryRef = { offset: header.base - 1, digest: header.previous };
+    const original = new HashChain({ offset: old.base - 1, digest: old.previous }, host.digest);
     const chunks = async function* (): AsyncGenerator<Uint8Array> {
       yield header.bytes;
       const reader = new SegmentReader(file, old.syncMarker, old.bytes.length, size);
@@ -69,6 +83,7 @@ async function correctSegment(
         forEachFrame(block, (at) => {
           const frame = readFrame(bytes, at, end);
           bodies.push(correctBatch(frame.body, latest));
+          original.advance(bytes, frame);
           return frame;
         });
         const group = encodeGroup(bodies, last, header.syncMarker, host.digest, saltFor(header, host));
@@ -77,7 +92,7 @@ async function correctSegment(
       }
     };
     await writeAtomically(host.disk, to, name, chunks());
-    return last;
+    return { header, last, original };
   } finally {
     await file.close();
   }

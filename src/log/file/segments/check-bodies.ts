@@ -4,7 +4,9 @@ import { BODY_BYTES_MAX, offsetOfBody } from '../../format/frame.js';
 
 /** Checks entries that are to be appended after `head`. @throws `BatchTooLarge` */
 export function checkBodies(bodies: readonly Uint8Array[], head: number): void {
-  for (const [i, body] of bodies.entries()) {
+  let offset = head;
+  for (const body of bodies) {
+    offset++;
     if (body.length > BODY_BYTES_MAX) {
       throw new MemoirError(
         'BatchTooLarge',
@@ -12,6 +14,6 @@ export function checkBodies(bodies: readonly Uint8Array[], head: number): void {
         { limit: BODY_BYTES_MAX, actual: body.length },
       );
     }
-    assert(offsetOfBody(body) === head + 1 + i, 'appended entries follow the head');
+    assert(offsetOfBody(body) === offset, 'appended entries follow the head');
   }
 }

@@ -4,7 +4,7 @@ import type { EntryRef } from './hash-chain.js';
 import { canContinue, encodeSegmentHeader, SALTED_FORMAT, SEGMENT_FORMAT, type FsyncPolicy } from './segment-header.js';
 import { Segment } from './segment.js';
 
-interface NextEntry {
+export interface NextEntry {
   readonly lineage: string;
   readonly policy: FsyncPolicy;
   readonly schema: WrittenSchema;

@@ -22,12 +22,21 @@ export class SegmentList {
   #after: number;
   /** Settles when the files of the segments are not being replaced. */
   #replacing: Promise<unknown> = Promise.resolve();
+  readonly #refresh: () => Promise<void>;
 
-  constructor(disk: Disk, dir: string, segments: Segment[], after = 0) {
+  /** @param refresh if another process may remove segments: brings the list up to date */
+  constructor(
+    disk: Disk,
+    dir: string,
+    segments: Segment[],
+    after = 0,
+    refresh = (): Promise<void> => Promise.resolve(),
+  ) {
     this.#disk = disk;
     this.#dir = dir;
     this.#segments = segments;
     this.#after = after;
+    this.#refresh = refresh;
   }
 
   /** Empties the list; the log continues after this offset. Running reads fail with `OffsetCompacted`. */
@@ -129,8 +138,10 @@ export class SegmentList {
     try {
       return await this.#disk.open(path, 'read');
     } catch (cause) {
+      const isMissing = hasCode(cause, 'ENOENT');
+      if (isMissing) await this.#refresh();
       if (offset < this.floor) throw compactedError(this, offset);
-      if (!hasCode(cause, 'ENOENT')) throw unreadableError(path, cause);
+      if (!isMissing) throw unreadableError(path, cause);
       throw new MemoirError('Damaged', `${path}, which holds entry ${offset}, is missing`, {
         file: path,
         byte: 0,

@@ -1,5 +1,5 @@
 import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
-import { writeBlock } from '../../../codecs/bytes/avro-container.js';
+import { beginBlock, BLOCK_OVERHEAD_BYTES_MAX } from '../../../codecs/bytes/avro-container.js';
 import { DIGEST_BYTES, equalBytes, FRAME_OVERHEAD_BYTES, writeFrame, type Digest } from '../../format/frame.js';
 import { settled, type Steps } from '../../../platform/steps.js';
 import { hasCode, type Disk, type DiskFile, type SyncDisk, type SyncDiskFile } from '../host/disk.js';
@@ -10,6 +10,9 @@ import { HashChain, type EntryRef } from './hash-chain.js';
 import { isNoSpace, SegmentFile } from './segment-file.js';
 import { saltFor, type Salt } from './segment-header.js';
 import type { Segment } from './segment.js';
+
+/** How long appends may go to a file that was replaced before one notices it, in ms. */
+const REPLACED_MS = 10;
 
 /** The entries of one append, encoded. */
 export interface Group {
@@ -29,6 +32,8 @@ export class SegmentWriter {
   readonly #digest: Digest;
   readonly #salt: Salt | undefined;
   readonly #syncs: DurationHistogram;
+  /** When the file was last found at its path. */
+  #foundAt = -Infinity;
 
   private constructor(
     segment: Segment,
@@ -82,7 +87,7 @@ export class SegmentWriter {
 
   /** Whether the file was removed or replaced, so that nobody can read the entries that were written. */
   *findLoss({ block }: Group): Steps<'removed' | 'replaced' | undefined> {
-    if (this.#inode === undefined || this.#file.isAt?.(this.path) === true) return undefined;
+    if (this.#inode === undefined || this.#isThere()) return undefined;
     try {
       if ((yield* settled(this.#disk.identity!(this.path))).inode === this.#inode) return undefined;
       // Some file systems give a file another inode now and then.
@@ -98,6 +103,15 @@ export class SegmentWriter {
       if (hasCode(error, 'ENOENT')) return 'removed';
       throw error;
     }
+  }
+
+  /** Looks only now and then whether it is the same file, since that takes as long as all else that an append does. */
+  #isThere(): boolean {
+    const now = platform.elapsed();
+    if (now - this.#foundAt < REPLACED_MS) return this.#disk.exists?.(this.path) === true;
+    const isThere = this.#file.isAt?.(this.path) === true;
+    if (isThere) this.#foundAt = now;
+    return isThere;
   }
 
   /** Removes what a failed write left; returns true if that is certain. */
@@ -144,14 +158,15 @@ export function encodeGroup(
   salt?: Salt,
 ): Group {
   const last = new HashChain(after, digest);
-  const overhead = FRAME_OVERHEAD_BYTES + DIGEST_BYTES;
-  const frames = new ByteWriter(bodies.reduce((sum, body) => sum + body.length + overhead, 0));
+  const overhead = FRAME_OVERHEAD_BYTES + (salt === undefined ? 0 : DIGEST_BYTES);
+  const size = bodies.reduce((sum, body) => sum + body.length + overhead, 0);
+  const to = new ByteWriter(BLOCK_OVERHEAD_BYTES_MAX + size);
+  beginBlock(to, bodies.length, size);
   for (const body of bodies) {
-    const { at } = frames;
-    writeFrame(frames, body, last.digest, salt && { bytes: salt(), isDigest: false });
-    last.advance(frames.bytes, { at, end: frames.at });
+    const { at } = to;
+    writeFrame(to, body, last.digest, salt && { bytes: salt(), isDigest: false });
+    last.advance(to.bytes, { at, end: to.at });
   }
-  const to = new ByteWriter(frames.at + 64);
-  writeBlock(to, bodies.length, frames.bytes.subarray(0, frames.at), syncMarker);
+  to.fixed(syncMarker);
   return { block: to.bytes.subarray(0, to.at), count: bodies.length, last };
 }

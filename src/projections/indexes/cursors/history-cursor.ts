@@ -5,13 +5,13 @@ import { comparePrefix, PREFIX_WORDS } from '../tree/key-prefix.js';
 import { seekTarget, HistoryPartition, type SeekTarget } from '../history/history-partition.js';
 import { VersionedCursor, type ScanOutput } from './versioned-cursor.js';
 import type { EntryPosition } from '../tree/leaf-storage.js';
-import { HistoryLeaf } from '../history/history-leaf.js';
+import { EntryColumns, HistoryLeaf } from '../history/history-leaf.js';
 import { PartitionBuffer } from '../history/partition-buffer.js';
 
 /** Entries examined per step. */
 const SCAN_MAX = 256;
 
-const none = new HistoryLeaf<unknown>();
+const none = new HistoryLeaf<unknown>(new EntryColumns(0), 0);
 const low: EntryPosition = { leaf: 0, at: 0 };
 const high: EntryPosition = { leaf: 0, at: 0 };
 
@@ -38,7 +38,8 @@ export class HistoryCursor extends VersionedCursor {
     const { step, at: begin } = this;
     const partition = this.#partition;
     const entries = this.#entries;
-    const { prefixes, lifetimes } = entries;
+    const { start } = entries;
+    const { prefixes, lifetimes } = entries.columns;
     const version = this.#version;
     const x = other === undefined ? 0 : other.prefixes[other.prefixStart]!;
     const y = other === undefined ? 0 : other.prefixes[other.prefixStart + 1]!;
@@ -47,14 +48,16 @@ export class HistoryCursor extends VersionedCursor {
     let taken = from;
     let at = begin;
     for (; at !== end && taken < to; at += step) {
-      if (lifetimes[2 * at]! > version || lifetimes[2 * at + 1]! <= version) continue;
+      const lifetime = 2 * (start + at);
+      if (lifetimes[lifetime]! > version || lifetimes[lifetime + 1]! <= version) continue;
       if (other !== undefined && at !== begin) {
         const order =
-          comparePrefix(prefixes, PREFIX_WORDS * at, x, y, z) || compareKeys(partition.keyAt(entries, at), other.key);
+          comparePrefix(prefixes, PREFIX_WORDS * (start + at), x, y, z) ||
+          compareKeys(partition.keyAt(entries, at), other.key);
         if (order * step >= 0) break;
       }
       const row = partition.rowAt(entries, at, version);
-      slots[taken] = row === undefined ? entries.slots[at]! : -1;
+      slots[taken] = row === undefined ? entries.columns.slots[start + at]! : -1;
       if (row !== undefined) rows[taken] = row;
       if (keys !== undefined) keys[taken] = partition.keyAt(entries, at);
       taken++;
@@ -68,12 +71,12 @@ export class HistoryCursor extends VersionedCursor {
   }
 
   protected open(leaf: number): void {
-    this.#entries = this.#partition.leaves[leaf]!;
-    this.prefixes = this.#entries.prefixes;
+    this.#entries = this.#partition.leafAt(leaf);
+    this.prefixes = this.#entries.columns.prefixes;
   }
 
   protected prefixStartOf(at: number): number {
-    return PREFIX_WORDS * at;
+    return PREFIX_WORDS * (this.#entries.start + at);
   }
 }
 

@@ -1,6 +1,6 @@
 import { retainHiddenClass } from '../../../platform/v8-hidden-classes.js';
 import type { Key } from '../../../codecs/keys/key.js';
-import type { RangeBound, KeyInterval } from '../../../codecs/keys/key-range.js';
+import { commonParts, type RangeBound, type KeyInterval } from '../../../codecs/keys/key-range.js';
 import type { EntryPosition } from '../tree/leaf-storage.js';
 import { OrderedTree } from '../tree/ordered-tree.js';
 
@@ -22,13 +22,16 @@ export class TreeCursor {
   }
 
   /** Moves to the first entry of a range, or to the first one after the key `last`. */
-  seek({ low, high }: KeyInterval, last: Key | undefined): void {
+  seek(interval: KeyInterval, last: Key | undefined): void {
+    const { low, high } = interval;
     const from: RangeBound = this.#reverse ? high : low;
+    const start = commonParts(interval);
     this.#tree.seek(
       last === undefined ? from : { parts: last, side: this.#reverse ? -1 : 1, isPrefix: false },
       this.#at,
+      start,
     );
-    this.#tree.seek(this.#reverse ? low : high, this.#end);
+    this.#tree.seek(this.#reverse ? low : high, this.#end, start);
     this.#updateEnded();
   }
 
@@ -37,7 +40,7 @@ export class TreeCursor {
     let taken = 0;
     if (this.#reverse) for (; taken < max && !this.ended; this.step()) refs[taken++] = this.ref;
     else {
-      taken = this.#tree.take(this.#at, this.#end, refs, max);
+      taken = this.#tree.leaves.take(this.#at, this.#end, refs, max);
       this.#updateEnded();
     }
     return taken;
@@ -53,7 +56,8 @@ export class TreeCursor {
     const { leaf, at } = this.#at;
     const beyond = leaf > this.#end.leaf || (leaf === this.#end.leaf && at >= this.#end.at);
     if (!this.#reverse) this.ended = beyond;
-    else this.ended = !beyond || (leaf === this.#end.leaf && at === this.#end.at) || !this.#tree.previous(this.#at);
+    else
+      this.ended = !beyond || (leaf === this.#end.leaf && at === this.#end.at) || !this.#tree.leaves.previous(this.#at);
   }
 }
 

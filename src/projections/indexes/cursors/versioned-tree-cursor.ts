@@ -1,6 +1,6 @@
 import { retainHiddenClass } from '../../../platform/v8-hidden-classes.js';
 import { compareKeys, type Key } from '../../../codecs/keys/key.js';
-import { FULL_RANGE, type KeyInterval } from '../../../codecs/keys/key-range.js';
+import { commonParts, FULL_RANGE, type KeyInterval } from '../../../codecs/keys/key-range.js';
 import { LEAF_SIZE } from '../tree/leaf-storage.js';
 import { ADDED, EntryArray, ENTRY_BITS } from '../tree/entry-array.js';
 import { comparePrefix } from '../tree/key-prefix.js';
@@ -31,8 +31,9 @@ export class VersionedTreeCursor extends VersionedCursor {
     super(reverse);
     this.#index = index;
     this.#version = version;
-    index.tree.seek(interval.low, low);
-    index.tree.seek(interval.high, high);
+    const start = commonParts(interval);
+    index.tree.seek(interval.low, low, start);
+    index.tree.seek(interval.high, high, start);
     this.begin(low, high);
   }
 

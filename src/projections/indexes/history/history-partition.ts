@@ -5,12 +5,15 @@ import { compareBounds, type RangeBound } from '../../../codecs/keys/key-range.j
 import { ENTRY_BITS, grown, type EntryArray } from '../tree/entry-array.js';
 import { comparePrefix, encodePrefix, PREFIX_WORDS } from '../tree/key-prefix.js';
 import type { EntryPosition } from '../tree/leaf-storage.js';
-import { LEAF_MAX, HistoryLeaf } from './history-leaf.js';
+import { EntryColumns, HistoryLeaf, LEAF_MAX } from './history-leaf.js';
 import type { PartitionBuffer } from './partition-buffer.js';
 import { sortEntries, type TieBreaker } from '../tree/sort-entries.js';
 
 /** Entries written to a new leaf that follows a full one. */
 const LEAF_FILL = LEAF_MAX - LEAF_MAX / 4;
+
+/** The most leaves whose entries are allocated together, which takes 448 KiB. */
+const CHUNK_LEAVES = 32;
 
 /** An entry that was removed from the tree. */
 export interface RemovedEntry {
@@ -42,11 +45,23 @@ export function seekTarget(bound: RangeBound): SeekTarget {
   return { bound, prefix };
 }
 
-/** Entries removed within one range of versions, in key order. */
+/** The order of a leaf that is being sorted. */
+const newOrder = new Int32Array(LEAF_MAX);
+
+/**
+ * Entries removed within one range of versions, in key order.
+ *
+ * A flush appends entries to their leaves, which takes half the time of an insertion in order. Leaves are sorted
+ * when they are full, or when someone reads them.
+ */
 export class HistoryPartition<S> implements TieBreaker {
-  /** In key order. Only a single leaf may be empty. */
-  leaves: HistoryLeaf<S>[] = [new HistoryLeaf()];
-  /** The prefix of each leaf's first entry, so that a search need not read the leaf. */
+  /** In key order. Only a single leaf may be empty. Use `leafAt` to read their entries in order. */
+  readonly leaves: HistoryLeaf<S>[] = [new HistoryLeaf(new EntryColumns(0), 0)];
+  /** Contains the newest leaf, and room for others. */
+  #columns = this.leaves[0]!.columns;
+  /** Where the next leaf begins in `#columns`. */
+  #nextStart = LEAF_MAX;
+  /** The prefix of the first entry of each leaf but the first, so that a search need not read the leaf. */
   #firstPrefixes = new Float64Array(PREFIX_WORDS);
   size = 0;
   /** When the newest entry was removed; may be later, if that entry was undone. */
@@ -82,7 +97,7 @@ export class HistoryPartition<S> implements TieBreaker {
     const run = this.#run;
     if (run.count === 0) return;
     const order = sortEntries(run.entries, this);
-    for (let next = 0; next < run.count;) next = this.#insertSome(run, order, next);
+    for (let next = 0; next < run.count;) next = this.#appendSome(run, order, next);
     run.clear();
   }
 
@@ -90,9 +105,9 @@ export class HistoryPartition<S> implements TieBreaker {
   remove(source: S, added: number): void {
     const position: EntryPosition = { leaf: 0, at: 0 };
     this.seek(seekTarget({ parts: this.#reader.keyOf(source), side: -1, isPrefix: false }), position);
-    const isThere = ({ sources, lifetimes }: HistoryLeaf<S>, at: number) =>
-      sources[at] === source && lifetimes[2 * at] === added;
-    while (!isThere(this.leaves[position.leaf]!, position.at)) this.#step(position);
+    const isThere = ({ sources, columns, start }: HistoryLeaf<S>, at: number) =>
+      sources[at] === source && columns.lifetimes[2 * (start + at)] === added;
+    while (!isThere(this.leafAt(position.leaf), position.at)) this.#step(position);
     const leaf = this.leaves[position.leaf]!;
     leaf.remove(position.at);
     this.size--;
@@ -103,6 +118,14 @@ export class HistoryPartition<S> implements TieBreaker {
     }
   }
 
+  /** A leaf with its entries in key order. */
+  leafAt(index: number): HistoryLeaf<S> {
+    const leaf = this.leaves[index]!;
+    if (leaf.sorted === leaf.count) return leaf;
+    leaf.arrange(this.#orderOf(leaf));
+    return leaf;
+  }
+
   /** Finds the first entry after a bound; the end of the last leaf if there is none. */
   seek({ bound, prefix }: SeekTarget, position: EntryPosition): void {
     if (bound.parts.length === 0) {
@@ -111,14 +134,15 @@ export class HistoryPartition<S> implements TieBreaker {
       return;
     }
     position.leaf = this.#leafFor(bound, prefix, 0);
-    const leaf = this.leaves[position.leaf]!;
+    const leaf = this.leafAt(position.leaf);
     const [x, y, z] = [prefix[0]!, prefix[1]!, prefix[2]!];
     let low = 0;
     let high = leaf.count;
     while (low < high) {
       const middle = (low + high) >>> 1;
       const order =
-        comparePrefix(leaf.prefixes, PREFIX_WORDS * middle, x, y, z) || this.#compareTied(leaf, middle, bound);
+        comparePrefix(leaf.columns.prefixes, PREFIX_WORDS * (leaf.start + middle), x, y, z) ||
+        this.#compareTied(leaf, middle, bound);
       if (order < 0) low = middle + 1;
       else high = middle;
     }
@@ -143,9 +167,9 @@ export class HistoryPartition<S> implements TieBreaker {
   }
 
   /** The row of an entry that a version sees, if the entry has it. */
-  rowAt({ since, sources }: HistoryLeaf<S>, at: number, version: number): Row | undefined {
+  rowAt({ columns, start, sources }: HistoryLeaf<S>, at: number, version: number): Row | undefined {
     // An older row with the same key is among the slot's old versions.
-    return since[at]! <= version ? this.#reader.rowOf(sources[at]!) : undefined;
+    return columns.since[start + at]! <= version ? this.#reader.rowOf(sources[at]!) : undefined;
   }
 
   /** Compares two entries of the buffer. */
@@ -160,9 +184,12 @@ export class HistoryPartition<S> implements TieBreaker {
 
   *entries(): Generator<RemovedEntry> {
     for (const leaf of this.leaves) {
-      const { count, lifetimes, slots } = leaf;
-      for (let i = 0; i < count; i++)
-        yield { key: this.keyAt(leaf, i), slot: slots[i]!, added: lifetimes[2 * i]!, removed: lifetimes[2 * i + 1]! };
+      const { lifetimes, slots } = leaf.columns;
+      for (let i = 0; i < leaf.count; i++) {
+        const at = leaf.start + i;
+        const [added, removed] = [lifetimes[2 * at]!, lifetimes[2 * at + 1]!];
+        yield { key: this.keyAt(leaf, i), slot: slots[at]!, added, removed };
+      }
     }
   }
 
@@ -170,12 +197,14 @@ export class HistoryPartition<S> implements TieBreaker {
     const prefix = new Float64Array(PREFIX_WORDS);
     let before: Key | undefined;
     let size = 0;
-    for (const [index, leaf] of this.leaves.entries()) {
-      const { count, prefixes, sources } = leaf;
+    for (let index = 0; index < this.leaves.length; index++) {
+      const leaf = this.leafAt(index);
+      const { count, start, sources } = leaf;
+      const prefixes = leaf.columns.prefixes.subarray(PREFIX_WORDS * start);
       assert(count <= LEAF_MAX && (count > 0 || this.leaves.length === 1), 'no leaf is empty or too large');
       assert(sources.length === count, 'a leaf has one source per entry');
       const firsts = this.#firstPrefixes.subarray(PREFIX_WORDS * index, PREFIX_WORDS * (index + 1));
-      assert(count === 0 || firsts.every((number, i) => number === prefixes[i]), 'every leaf has its first prefix');
+      assert(index === 0 || firsts.every((number, i) => number === prefixes[i]), 'every leaf has its first prefix');
       for (let i = 0; i < count; i++) {
         const key = this.keyAt(leaf, i);
         assert(before === undefined || compareKeys(before, key) <= 0, 'the entries of a partition are in order');
@@ -189,51 +218,49 @@ export class HistoryPartition<S> implements TieBreaker {
     assert(size === this.size, 'the size of a partition is correct');
   }
 
-  /** Inserts the buffered entries that belong to one leaf, starting at `from`; returns the index of the next one. */
-  #insertSome(run: PartitionBuffer<S>, order: Int32Array, from: number): number {
+  /** Appends the buffered entries that belong to one leaf, starting at `from`; returns the index of the next one. */
+  #appendSome(run: PartitionBuffer<S>, order: Int32Array, from: number): number {
     const first = order[from]!;
     // After existing entries with the same key, since it was removed later.
     const bound = { parts: this.#reader.keyOf(run.sources[first]!), side: 1, isPrefix: false } as const;
     let index = this.#leafFor(bound, run.entries.chunkOf(first).numbers, run.entries.indexInChunk(first) << ENTRY_BITS);
     let max = LEAF_MAX;
     if (this.leaves[index]!.count === LEAF_MAX) {
-      const leaf = this.leaves[index]!;
+      const leaf = this.leafAt(index);
       // Split only for an insertion in the middle. Entries added in key order leave full leaves and start a new one.
-      if (this.#precedes(run, first, leaf, LEAF_MAX - 1)) {
-        this.#insertLeaf(index + 1, leaf.split());
+      if (this.#precedes(run, first, leaf.columns.prefixes, leaf.start + LEAF_MAX - 1, leaf.sources.at(-1)!)) {
+        const right = this.#newLeaf();
+        leaf.splitTo(right);
+        this.#insertLeaf(index + 1, right);
         return from;
       }
-      this.#insertLeaf(++index, new HistoryLeaf());
+      this.#insertLeaf(++index, this.#newLeaf());
       max = LEAF_FILL;
     }
     const leaf = this.leaves[index]!;
+    const wasEmpty = leaf.count === 0;
     const after = this.leaves[index + 1];
     const last = Math.min(run.count, from + max - leaf.count);
     let to = from + 1;
     if (after === undefined) to = last;
-    else while (to < last && this.#precedes(run, order[to]!, after, 0)) to++;
-    this.#merge(leaf, run, order, from, to);
-    this.#updateFirstPrefix(index);
+    else while (to < last && this.#precedes(run, order[to]!, this.#firstPrefixes, index + 1, after.sources[0]!)) to++;
+    leaf.reserve(leaf.count + to - from);
+    for (let i = from; i < to; i++) leaf.append(run, order[i]!);
+    if (wasEmpty) {
+      leaf.sorted = leaf.count;
+      this.#updateFirstPrefix(index);
+    }
     return to;
   }
 
-  /** Merges buffered entries into a leaf, from the end, so that each entry moves once. */
-  #merge(leaf: HistoryLeaf<S>, run: PartitionBuffer<S>, order: Int32Array, from: number, to: number): void {
-    const count = leaf.count + to - from;
-    leaf.reserve(count);
-    for (let i = from; i < to; i++) leaf.sources.push(run.sources[order[i]!]!);
-    let old = leaf.count - 1;
-    let next = to - 1;
-    for (let at = count - 1; next >= from; at--) {
-      if (old >= 0 && this.#precedes(run, order[next]!, leaf, old)) leaf.move(old--, at);
-      else leaf.set(at, run, order[next--]!);
-    }
-    leaf.count = count;
-  }
-
-  /** True if a buffered entry comes before an entry of a leaf; false if their keys are equal. */
-  #precedes({ entries, sources }: PartitionBuffer<S>, index: number, leaf: HistoryLeaf<S>, at: number): boolean {
-    const { prefixes } = leaf;
+  /** True if a buffered entry comes before another one; false if their keys are equal. */
+  #precedes(
+    { entries, sources }: PartitionBuffer<S>,
+    index: number,
+    prefixes: Float64Array,
+    at: number,
+    source: S,
+  ): boolean {
     const i = PREFIX_WORDS * at;
     const { numbers } = entries.chunkOf(index);
     const order = comparePrefix(
@@ -243,7 +270,32 @@ export class HistoryPartition<S> implements TieBreaker {
       prefixes[i + 1]!,
       prefixes[i + 2]!,
     );
-    return (order || compareKeys(this.#reader.keyOf(sources[index]!), this.keyAt(leaf, at))) < 0;
+    return (order || compareKeys(this.#reader.keyOf(sources[index]!), this.#reader.keyOf(source))) < 0;
+  }
+
+  /** The indexes of a leaf's entries in key order; those with the same key in the order in which they were removed. */
+  #orderOf(leaf: HistoryLeaf<S>): Int32Array {
+    const { sources, count, sorted, start } = leaf;
+    const { prefixes } = leaf.columns;
+    for (let i = 0; i < sorted; i++) newOrder[i] = i;
+    for (let i = sorted; i < count; i++) {
+      const first = PREFIX_WORDS * (start + i);
+      const [x, y, z] = [prefixes[first]!, prefixes[first + 1]!, prefixes[first + 2]!];
+      let low = 0;
+      let high = i;
+      while (low < high) {
+        const middle = (low + high) >>> 1;
+        const other = newOrder[middle]!;
+        const order =
+          comparePrefix(prefixes, PREFIX_WORDS * (start + other), x, y, z) ||
+          compareKeys(this.#reader.keyOf(sources[other]!), this.#reader.keyOf(sources[i]!));
+        if (order <= 0) low = middle + 1;
+        else high = middle;
+      }
+      newOrder.copyWithin(low + 1, low, i);
+      newOrder[low] = i;
+    }
+    return newOrder;
   }
 
   /** The last leaf that begins before a bound, or the first leaf; the bound's prefix is at `at`. */
@@ -267,6 +319,17 @@ export class HistoryPartition<S> implements TieBreaker {
     return compareBounds({ parts: this.keyAt(leaf, at), side: -1, isPrefix: false }, bound);
   }
 
+  #newLeaf(): HistoryLeaf<S> {
+    if (this.#nextStart + LEAF_MAX > this.#columns.capacity) {
+      // Adds at most an eighth of the existing capacity.
+      this.#columns = new EntryColumns(LEAF_MAX * Math.max(1, Math.min(CHUNK_LEAVES, this.leaves.length >> 3)));
+      this.#nextStart = 0;
+    }
+    const leaf = new HistoryLeaf<S>(this.#columns, this.#nextStart);
+    this.#nextStart += LEAF_MAX;
+    return leaf;
+  }
+
   #insertLeaf(index: number, leaf: HistoryLeaf<S>): void {
     this.leaves.splice(index, 0, leaf);
     const capacity = this.#firstPrefixes.length;
@@ -277,8 +340,9 @@ export class HistoryPartition<S> implements TieBreaker {
   }
 
   #updateFirstPrefix(index: number): void {
-    const { prefixes } = this.leaves[index]!;
-    for (let i = 0; i < PREFIX_WORDS; i++) this.#firstPrefixes[PREFIX_WORDS * index + i] = prefixes[i]!;
+    const { columns, start } = this.leaves[index]!;
+    for (let i = 0; i < PREFIX_WORDS; i++)
+      this.#firstPrefixes[PREFIX_WORDS * index + i] = columns.prefixes[PREFIX_WORDS * start + i]!;
   }
 
   #step(position: EntryPosition): void {

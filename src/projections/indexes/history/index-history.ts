@@ -1,7 +1,7 @@
 import { assert } from '../../../platform/assert.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { Key } from '../../../codecs/keys/key.js';
-import { checkLargeStack, hasLargeStack } from '../../../platform/stack-guard.js';
+import { checkStack, hasStack } from '../../../platform/stack-guard.js';
 import type { EntryArray } from '../tree/entry-array.js';
 import { HistoryPartition, type RemovedEntry, type SourceReader } from './history-partition.js';
 import { PartitionBuffer } from './partition-buffer.js';
@@ -125,7 +125,7 @@ export class IndexHistory<S> implements AnyIndexHistory {
   endTransaction(): void {
     this.#committed = this.#pending.length;
     // A stack overflow here would interrupt the end of a transaction.
-    if (this.#pending.length > PENDING_MAX && hasLargeStack()) this.#flush(PENDING_MAX);
+    if (this.#pending.length > PENDING_MAX && hasStack(this)) this.#flush(PENDING_MAX);
     this.#pending.releaseMemory();
     if (this.#undoable.length > 0) this.#undoable.length = 0;
   }
@@ -139,7 +139,7 @@ export class IndexHistory<S> implements AnyIndexHistory {
   }
 
   partitionsAt(version: number): HistoryPartition<S>[] {
-    if (this.#pending.length > 0) checkLargeStack();
+    if (this.#pending.length > 0) checkStack(this);
     this.#flush(0);
     const found: HistoryPartition<S>[] = [];
     for (const [level, partitions] of this.#levels.entries()) {

@@ -1,12 +1,19 @@
-import { createLeaves, type PrefixEncoder } from './bulk-load.js';
+import type { Key } from '../../../codecs/keys/key.js';
+import { createLeaves } from './bulk-load.js';
+import { EntryArray } from './entry-array.js';
+import type { EntryBuffer } from './entry-buffer.js';
+import type { EntryKeyReader, EntrySorter } from './entry-key-reader.js';
 import type { EntryLocator } from './entry-locator.js';
 import type { Leaves } from './leaves.js';
-import type { RefList } from './order-by-values.js';
 
-export interface EntrySorter extends PrefixEncoder {
-  /** The indexes of entries in key order, if there is a faster way than by their prefixes. */
-  orderOf?(entries: RefList): Int32Array | undefined;
-}
+/** Entries that a transaction adds before the further ones are deferred. */
+const LARGE = 4096;
+
+/** With more searches for a part of the entries, inserting all of them would have taken less time. */
+const SEARCHES_MAX = 2;
+
+/** Receives the entry removed last. */
+const removed = new EntryArray(1);
 
 /**
  * Entries of which only the ref is known, marked in the locator: not even their key prefixes are computed yet. All were
@@ -16,8 +23,14 @@ export class DeferredEntries {
   readonly #locator: EntryLocator;
   #size = 0;
   #version = 0;
+  /** The version of the entry that was added last, deferred or not, and the number of those before it with the same. */
+  #counted = 0;
+  #count = 0;
   /** No ref below this one is deferred. */
   #next = 0;
+  /** Calls of `takeStart` since the first entry was added, and the argument of the last, if none was added since. */
+  #searches = 0;
+  #lastStart: Key | undefined;
 
   constructor(locator: EntryLocator) {
     this.#locator = locator;
@@ -32,14 +45,39 @@ export class DeferredEntries {
     return this.#version;
   }
 
+  /** Counts a new entry. Returns true if those of its transaction should be deferred from now on. */
+  count(added: number): boolean {
+    if (added !== this.#counted) {
+      this.#counted = added;
+      this.#count = 0;
+    }
+    return ++this.#count === LARGE;
+  }
+
   /** Adds an entry, and returns true, unless there are entries of another version. */
   tryAdd(ref: number, added: number): boolean {
-    if (this.#size === 0) this.#version = added;
-    else if (this.#version !== added) return false;
+    if (this.#size === 0) {
+      this.#version = added;
+      this.#next = ref;
+      this.#searches = 0;
+    } else if (this.#version !== added) return false;
     this.#size++;
+    this.#lastStart = undefined;
     if (ref < this.#next) this.#next = ref;
     this.#locator.setDeferred(ref);
     return true;
+  }
+
+  /** Takes over the pending entries of a version. */
+  takeFrom(pending: EntryBuffer, added: number): void {
+    // From the end, since the last entry takes the place of a removed one.
+    for (let i = pending.length - 1; i >= 0; i--) {
+      if (pending.addedAt(i) !== added) continue;
+      const ref = pending.refAt(i);
+      pending.remove(i, removed);
+      if (i < pending.length) this.#locator.setPending(pending.refAt(i), i);
+      this.tryAdd(ref, added);
+    }
   }
 
   remove(ref: number): void {
@@ -52,6 +90,25 @@ export class DeferredEntries {
     while (!this.#locator.isDeferred(this.#next)) this.#next++;
     this.remove(this.#next);
     return this.#next++;
+  }
+
+  /**
+   * Removes the entries whose keys begin with `start`, and passes them to `add`. Returns false if all entries should be
+   * inserted instead.
+   */
+  takeStart(start: Key, keys: EntryKeyReader, add: (ref: number, added: number) => void): boolean {
+    if (start.length === 0 || keys.beginsWith === undefined) return false;
+    if (start === this.#lastStart) return true;
+    if (this.#searches++ === SEARCHES_MAX) return false;
+    this.#lastStart = start;
+    for (let left = this.#size, ref = this.#next; left > 0; ref++) {
+      if (!this.#locator.isDeferred(ref)) continue;
+      left--;
+      if (!keys.beginsWith(ref, start)) continue;
+      this.remove(ref);
+      add(ref, this.#version);
+    }
+    return true;
   }
 
   /** Moves all entries to empty leaves. Returns false if their order cannot be found without their prefixes. */

@@ -34,12 +34,6 @@ export class EntryArray {
     this.refs = grown(this.refs, new Int32Array(capacity));
   }
 
-  /** Moves entries; the two ranges may overlap. */
-  move(from: number, to: number, count: number): void {
-    this.numbers.copyWithin(to << ENTRY_BITS, from << ENTRY_BITS, (from + count) << ENTRY_BITS);
-    this.refs.copyWithin(to, from, from + count);
-  }
-
   set(at: number, prefix: Float64Array, ref: number, added: number): void {
     const { numbers } = this;
     const first = at << ENTRY_BITS;

@@ -1,4 +1,4 @@
-import { EntryArray } from './entry-array.js';
+import { ENTRY_BITS, EntryArray } from './entry-array.js';
 
 const CHUNK_BITS = 12;
 const CHUNK_SIZE = 1 << CHUNK_BITS;
@@ -37,6 +37,17 @@ export class EntryBuffer {
   /** The version at which an entry was added. */
   addedAt(at: number): number {
     return this.chunkOf(at).addedAt(at & (CHUNK_SIZE - 1));
+  }
+
+  /** Whether the key prefix of an entry is below the one with the numbers x, y and z. */
+  isPrefixBelow(at: number, x: number, y: number, z: number): boolean {
+    const { numbers } = this.chunkOf(at);
+    const i = (at & (CHUNK_SIZE - 1)) << ENTRY_BITS;
+    const first = numbers[i]! - x;
+    const second = numbers[i + 1]! - y;
+    const third = numbers[i + 2]! - z;
+    // Computed without branches, which V8 would not have compiled before their first use.
+    return (first || second || third) < 0;
   }
 
   add(prefix: Float64Array, ref: number, added: number): number {

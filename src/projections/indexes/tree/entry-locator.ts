@@ -1,7 +1,7 @@
 import { grown } from './entry-array.js';
 
-/** Marks a ref whose entry is deferred. */
-const DEFERRED = -(2 ** 31);
+/** Marks a ref whose entry is deferred. `cellOf` subtracts one, which must not leave the range of 32-bit integers. */
+const DEFERRED = 1 - 2 ** 31;
 
 /** Finds the entry of a ref: in a cell of the leaf storage, or among pending entries. Each has up to 2 ** 30. */
 export class EntryLocator {

@@ -27,7 +27,7 @@ export class LeafStorage {
   /** @param leaves initial capacity; very small by default, since there can be many small trees */
   constructor(leaves = 0) {
     for (let left = leaves; left > 0; left -= CHUNK_LEAVES) this.#add(Math.min(left, CHUNK_LEAVES) << LEAF_BITS);
-    if (leaves === 0) this.#add(8);
+    if (leaves === 0) this.#add(4);
   }
 
   get bytes(): number {
@@ -57,33 +57,10 @@ export class LeafStorage {
     else this.#growTo(index, this.startOf(leaf) + LEAF_SIZE);
   }
 
-  reserveFirst(count: number): void {
-    this.#growTo(0, count);
-  }
-
-  /** Allocates a free cell of a leaf that has `count` entries, for a new entry at index `at` of its order. */
-  allocateCell(leaf: number, at: number, count: number, hint: number): number {
-    const order = this.orderOf(leaf);
-    const start = this.startOf(leaf);
-    const cell = order[start + count]! & (LEAF_SIZE - 1);
-    // A loop is faster here than `copyWithin`, which is a call into the engine.
-    for (let i = start + count; i > start + at; i--) order[i] = order[i - 1]!;
-    order[start + at] = (hint << LEAF_BITS) | cell;
-    return cell;
-  }
-
-  /** Frees a cell, relative to the start of a leaf that has `count` entries. */
-  freeCell(leaf: number, cell: number, count: number): void {
-    const order = this.orderOf(leaf);
-    const start = this.startOf(leaf);
-    // Shifts the later elements of the order while searching for the cell.
-    let moving = cell;
-    for (let i = start + count - 1, found = false; !found; i--) {
-      const packed = order[i]!;
-      order[i] = moving;
-      moving = packed;
-      found = (packed & (LEAF_SIZE - 1)) === cell;
-    }
+  /** Enlarges the first leaf, which is small at first, and returns the number of its cells. */
+  growFirst(): number {
+    this.#growTo(0, this.#chunks[0]!.capacity + 1);
+    return Math.min(this.#chunks[0]!.capacity, LEAF_SIZE);
   }
 
   #add(capacity: number): void {

@@ -1,33 +1,54 @@
 import { assert } from '../../../platform/assert.js';
 import { LeafStorage, LEAF_SIZE, LEAF_BITS, type EntryPosition } from './leaf-storage.js';
 import { ADDED, EntryArray, ENTRY_BITS, grown } from './entry-array.js';
-import { SearchHints, upperBound } from './search-hints.js';
-import { bulkLoad, type EntryOrder, type LoadedLeaves } from './bulk-load.js';
+import { completeOrder, copyRefs, freeRemoved, REMOVED } from './leaf-order.js';
+import { SearchHints } from './search-hints.js';
+import type { EntryOrder, LoadedLeaves } from './bulk-load.js';
 import type { EntryBuffer } from './entry-buffer.js';
 import { EntryLocator } from './entry-locator.js';
 
 /** Entries that the last leaf keeps when it is split: ascending keys (ids, times) then leave full leaves behind. */
 const LAST_LEAF_FILL = LEAF_SIZE - LEAF_SIZE / 8;
 
-/** The cells that `insertRun` fills. */
-const freeCells = new Int32Array(LEAF_SIZE);
+/**
+ * The state of a leaf has four numbers: its entries; the elements of its order that are sorted; those that are in use,
+ * for entries that are sorted, appended or removed; and its cells.
+ */
+const STATE_BITS = 2;
+const COUNT = 0;
+const SORTED = 1;
+const USED = 2;
+const CAPACITY = 3;
 
-/** Ordered entries in leaves of at most 128, and their directory. The caller searches. Each ref occurs once. */
+/**
+ * Ordered entries in leaves of at most 128, and their directory. The caller searches. Each ref occurs once.
+ *
+ * Writes neither sort nor search a leaf: they append entries and mark removed ones, with half as many cache misses. The
+ * next reader of the leaf completes its order, in a microsecond or two.
+ */
 export class Leaves {
   #storage = new LeafStorage();
   /** The storage numbers of the leaves, in key order. */
   #directory = new Int32Array(2);
-  /** By leaf number: a copy of the leaf's first entry, so that a search need not read the leaf. */
+  /**
+   * By leaf number: a copy of the leaf's first entry, so that a search need not read the leaf. Outdated for the first
+   * leaf of all until that is sorted, since no search needs it.
+   */
   firstEntries = new EntryArray(2);
   #hints = new SearchHints(2);
-  /** By leaf number: its number of entries. */
-  #counts: Int32Array = new Int32Array(2);
+  /** By leaf number: the fields above. */
+  #states: Int32Array = Int32Array.of(0, 0, 0, this.#storage.growFirst(), 0, 0, 0, 0);
+  readonly #keys: EntryOrder;
   readonly locator = new EntryLocator();
   #length = 1;
   #used = 1;
   readonly #free: number[] = [];
   #size = 0;
   #revision = 0;
+
+  constructor(keys: EntryOrder) {
+    this.#keys = keys;
+  }
 
   get size(): number {
     return this.#size;
@@ -39,7 +60,7 @@ export class Leaves {
   }
 
   get bytes(): number {
-    const ofLeaves = this.#directory.byteLength + this.#counts.byteLength + this.firstEntries.bytes + this.#hints.bytes;
+    const ofLeaves = this.#directory.byteLength + this.#states.byteLength + this.firstEntries.bytes + this.#hints.bytes;
     return this.#storage.bytes + ofLeaves + this.locator.bytes;
   }
 
@@ -60,7 +81,7 @@ export class Leaves {
 
   /** The order of a leaf, from `startOf` on: each entry's hint, and in the lowest bits its cell in the leaf. */
   orderOf(index: number): Int32Array {
-    return this.#storage.orderOf(this.#directory[index]!);
+    return this.#storage.orderOf(this.#ordered(index));
   }
 
   /** The search hint of a key prefix in a leaf. */
@@ -75,87 +96,80 @@ export class Leaves {
 
   /** The index in `entriesOf` of the entry at index `at` in the order of its leaf. */
   cellAt(index: number, at: number): number {
-    const leaf = this.#directory[index]!;
+    const leaf = this.#ordered(index);
     const start = this.#storage.startOf(leaf);
     return start + (this.#storage.orderOf(leaf)[start + at]! & (LEAF_SIZE - 1));
   }
 
   countOf(index: number): number {
-    return this.#counts[this.#directory[index]!]!;
+    return this.#states[(this.#directory[index]! << STATE_BITS) + COUNT]!;
   }
 
-  isFull(index: number): boolean {
-    return this.countOf(index) === LEAF_SIZE;
-  }
-
-  /** Inserts an entry with its hint and key prefix into a leaf that is not full. */
-  insert(index: number, at: number, hint: number, head: Float64Array, ref: number, added: number): void {
+  /** The number of a leaf, whose order is made complete. */
+  #ordered(index: number): number {
     const leaf = this.#directory[index]!;
-    const count = this.#counts[leaf]!;
-    if (leaf === 0) this.#storage.reserveFirst(count + 1);
-    const cell = this.#storage.allocateCell(leaf, at, count, hint);
-    const start = this.#storage.startOf(leaf);
-    this.#storage.chunkOf(leaf).set(start + cell, head, ref, added);
-    this.locator.setCell(ref, (leaf << LEAF_BITS) + cell);
-    this.#counts[leaf] = count + 1;
-    this.#size++;
-    this.#revision++;
-    if (at === 0) this.#updateFirstEntry(index);
+    const state = leaf << STATE_BITS;
+    const used = this.#states[state + USED]!;
+    if (this.#states[state + SORTED] !== used || this.#states[state + COUNT] !== used) this.#completeOrder(leaf);
+    return leaf;
+  }
+
+  /** How many entries can be appended to a leaf. Frees the cells of removed entries, if that is necessary. */
+  roomIn(index: number): number {
+    const leaf = this.#directory[index]!;
+    const state = leaf << STATE_BITS;
+    const used = this.#states[state + USED]!;
+    const count = this.#states[state + COUNT]!;
+    const capacity = this.#states[state + CAPACITY]!;
+    if (used < capacity || count === LEAF_SIZE) return capacity - used;
+    if (count === capacity) return (this.#states[state + CAPACITY] = this.#storage.growFirst()) - count;
+    this.#states[state + SORTED] = freeRemoved(leaf, this.#states[state + SORTED]!, used, this.#storage);
+    this.#states[state + USED] = count;
+    return capacity - count;
   }
 
   /**
-   * Inserts entries of a run, from index `from` of its order on, into a leaf: all that belong there and fit, at least
-   * the first one. Writes the order of the leaf once, from its end on.
-   * @returns the index of the next entry
+   * Copies the entries from index `from` to `to` of an order to a leaf that has room. Their places in the order of the
+   * leaf are determined when it is read.
    */
-  insertRun(index: number, run: EntryBuffer, runOrder: Int32Array, from: number, keys: EntryOrder): number {
+  append(index: number, run: EntryBuffer, order: Int32Array, from: number, to: number): void {
     const leaf = this.#directory[index]!;
-    const count = this.#counts[leaf]!;
-    const added = this.#countFor(index, run, runOrder, from, keys);
-    if (leaf === 0) this.#storage.reserveFirst(count + added);
-    const entries = this.#storage.chunkOf(leaf);
-    const order = this.#storage.orderOf(leaf);
+    const state = leaf << STATE_BITS;
     const start = this.#storage.startOf(leaf);
-    for (let i = 0; i < added; i++) freeCells[i] = order[start + count + i]! & (LEAF_SIZE - 1);
-    let last = start + count - 1;
-    for (let i = added - 1; i >= 0; i--) {
-      const one = runOrder[from + i]!;
+    const used = start + this.#states[state + USED]! - from;
+    const cells = this.#storage.orderOf(leaf);
+    const entries = this.#storage.chunkOf(leaf);
+    const { locator } = this;
+    for (let i = from; i < to; i++) {
+      const cell = cells[used + i]! & (LEAF_SIZE - 1);
+      const one = order[i]!;
       const chunk = run.chunkOf(one);
       const at = run.indexInChunk(one);
-      const hint = this.#hints.hintOf(leaf, chunk.numbers, at << ENTRY_BITS);
-      for (; last >= start && order[last]! >> LEAF_BITS > hint; last--) order[last + i + 1] = order[last]!;
-      if (last >= start && order[last]! >> LEAF_BITS === hint) {
-        const isAfter = (cell: number): boolean => keys.isBefore(chunk, at, entries, start + cell);
-        for (const end = upperBound(order, start, last + 1, hint, isAfter); last >= end; last--)
-          order[last + i + 1] = order[last]!;
-      }
-      order[last + i + 1] = (hint << LEAF_BITS) | freeCells[i]!;
-      entries.copy(chunk, at, start + freeCells[i]!);
-      this.locator.setCell(chunk.refs[at]!, (leaf << LEAF_BITS) + freeCells[i]!);
+      const ref = chunk.refs[at]!;
+      entries.copyAs(ref, chunk, at, start + cell);
+      locator.setCell(ref, (leaf << LEAF_BITS) + cell);
     }
-    this.#counts[leaf] = count + added;
-    this.#size += added;
+    this.#states[state + USED]! += to - from;
+    this.#states[state + COUNT]! += to - from;
+    this.#size += to - from;
     this.#revision++;
-    if (last < start) this.#updateFirstEntry(index);
-    return from + added;
   }
 
-  #countFor(index: number, run: EntryBuffer, runOrder: Int32Array, from: number, keys: EntryOrder): number {
-    const end = Math.min(run.length, from + LEAF_SIZE - this.countOf(index));
-    if (index === this.#length - 1) return end - from;
-    const next = this.#directory[index + 1]!;
-    let to = from + 1;
-    for (; to < end; to++) {
-      const one = runOrder[to]!;
-      if (!keys.isBefore(run.chunkOf(one), run.indexInChunk(one), this.firstEntries, next)) break;
-    }
-    return to - from;
+  /** Can be repeated if the stack overflows after the order was written. */
+  #completeOrder(leaf: number): void {
+    const state = leaf << STATE_BITS;
+    const [sorted, used] = [this.#states[state + SORTED]!, this.#states[state + USED]!];
+    const count = completeOrder(leaf, sorted, used, this.#storage, this.#hints, this.#keys);
+    this.#setCount(leaf, count);
+    // Only the first leaf of all can have a new first entry.
+    if (count > 0) this.#copyFirstEntry(leaf);
   }
 
   /** Removes an entry and copies it to `removed`; returns false if this would require a change of the directory. */
   tryRemove(cell: number, ref: number, removed: EntryArray): boolean {
     const leaf = cell >> LEAF_BITS;
-    if (this.firstEntries.refs[leaf] === ref || this.#counts[leaf]! <= LEAF_SIZE / 4) return false;
+    if (this.firstEntries.refs[leaf] === ref || this.#states[(leaf << STATE_BITS) + COUNT]! <= LEAF_SIZE / 4)
+      return false;
     this.#removeCell(cell, ref, removed);
     return true;
   }
@@ -169,43 +183,39 @@ export class Leaves {
     const wasFirst = this.firstEntries.refs[cell >> LEAF_BITS] === ref;
     this.#removeCell(cell, ref, removed);
     const count = this.countOf(index);
-    if (wasFirst && count > 0) this.#updateFirstEntry(index);
+    // This updates the first entry, too.
+    if (wasFirst && index > 0 && count > 0) this.#ordered(index);
     if (count < LEAF_SIZE / 4 && this.#length > 1) this.#merge(index);
   }
 
   #removeCell(cell: number, ref: number, removed: EntryArray): void {
     const leaf = cell >> LEAF_BITS;
-    const cellInLeaf = cell & (LEAF_SIZE - 1);
-    removed.copyAs(ref, this.#storage.chunkOf(leaf), this.#storage.startOf(leaf) + cellInLeaf, 0);
-    this.#storage.freeCell(leaf, cellInLeaf, this.#counts[leaf]!--);
+    const entries = this.#storage.chunkOf(leaf);
+    const at = this.#storage.startOf(leaf) + (cell & (LEAF_SIZE - 1));
+    removed.copyAs(ref, entries, at, 0);
+    entries.refs[at] = REMOVED;
+    this.#states[(leaf << STATE_BITS) + COUNT]!--;
     this.locator.delete(ref);
     this.#size--;
     this.#revision++;
   }
 
+  /** Splits a full leaf. */
   split(index: number): void {
-    const left = this.#directory[index]!;
+    const left = this.#ordered(index);
     const right = this.#newLeaf();
     const keep = index === this.#length - 1 ? LAST_LEAF_FILL : LEAF_SIZE / 2;
     this.#moveBetween(left, keep, right, 0, LEAF_SIZE - keep);
-    this.#counts[left] = keep;
-    this.#counts[right] = LEAF_SIZE - keep;
+    this.#setCount(left, keep);
+    this.#setCount(right, LEAF_SIZE - keep);
     if (this.#length === this.#directory.length)
       this.#directory = grown(this.#directory, new Int32Array(this.#length * 2));
     this.#directory.copyWithin(index + 2, index + 1, this.#length);
     this.#directory[index + 1] = right;
     this.#length++;
-    this.#updateFirstEntry(index + 1);
+    this.#copyFirstEntry(right);
     this.#hints.rebuild(left, this.#storage, keep);
     this.#hints.rebuild(right, this.#storage, LEAF_SIZE - keep);
-  }
-
-  /**
-   * Merges a run of entries with the existing ones, and rewrites all leaves.
-   * @param order the indexes of the run's entries, in key order
-   */
-  rebuild(run: EntryBuffer, order: Int32Array, keys: EntryOrder): void {
-    this.replace(bulkLoad(this, run, order, keys));
   }
 
   /** Replaces all leaves. The locator must have the new cells. */
@@ -214,7 +224,7 @@ export class Leaves {
     this.#directory = count.map((_, leaf) => leaf);
     this.firstEntries = firstEntries;
     this.#hints = hints;
-    this.#counts = count;
+    this.#states = statesOf(count);
     this.#length = this.#used = count.length;
     this.#free.length = 0;
     this.#size = size;
@@ -312,31 +322,33 @@ export class Leaves {
       .subarray(start, start + LEAF_SIZE)
       .map((packed) => packed & (LEAF_SIZE - 1));
     assert(new Set(order).size === order.length, 'the order of a leaf has each cell once');
-    for (const cell of order.subarray(0, this.#counts[leaf])) {
+    for (const cell of order.subarray(0, this.#states[(leaf << STATE_BITS) + COUNT])) {
       const known = this.locator.cellOf(entries.refs[start + cell]!) === (leaf << LEAF_BITS) + cell;
       assert(known, 'the locator has the cell of every entry');
     }
   }
 
-  #updateFirstEntry(index: number): void {
-    this.firstEntries.copy(this.entriesOf(index), this.cellAt(index, 0), this.#directory[index]!);
+  #copyFirstEntry(leaf: number): void {
+    const start = this.#storage.startOf(leaf);
+    const cell = this.#storage.orderOf(leaf)[start]! & (LEAF_SIZE - 1);
+    this.firstEntries.copy(this.#storage.chunkOf(leaf), start + cell, leaf);
   }
 
   /** Merges a sparse leaf with a neighbour if the result is at most three quarters full, and an empty leaf always. */
   #merge(index: number): void {
     const at = index === this.#length - 1 ? index - 1 : index;
-    const left = this.#directory[at]!;
-    const right = this.#directory[at + 1]!;
-    const x = this.#counts[left]!;
-    const y = this.#counts[right]!;
+    const x = this.countOf(at);
+    const y = this.countOf(at + 1);
     if (x > 0 && y > 0 && x + y > LEAF_SIZE - LEAF_SIZE / 4) return;
+    const left = this.#ordered(at);
+    const right = this.#ordered(at + 1);
     this.#moveBetween(right, 0, left, x, y);
-    this.#counts[left] = x + y;
-    this.#counts[right] = 0;
+    this.#setCount(left, x + y);
+    this.#setCount(right, 0);
     this.#free.push(right);
     this.#directory.copyWithin(at + 1, at + 2, this.#length);
     this.#length--;
-    this.#updateFirstEntry(at);
+    this.#copyFirstEntry(left);
     this.#hints.rebuild(left, this.#storage, x + y);
   }
 
@@ -356,40 +368,29 @@ export class Leaves {
     }
   }
 
+  /** Sets the number of entries of a leaf whose order is complete. */
+  #setCount(leaf: number, count: number): void {
+    this.#states.fill(count, leaf << STATE_BITS, (leaf << STATE_BITS) + CAPACITY);
+  }
+
   #newLeaf(): number {
     const free = this.#free.pop();
     if (free !== undefined) return free;
     const leaf = this.#used++;
     this.#storage.reserve(leaf);
-    if (this.#used > this.#counts.length) {
-      this.#counts = grown(this.#counts, new Int32Array(this.#used * 2));
+    if (this.#used << STATE_BITS > this.#states.length) {
+      this.#states = grown(this.#states, new Int32Array((this.#used * 2) << STATE_BITS));
       this.firstEntries.grow(this.#used * 2);
       this.#hints.grow(this.#used * 2);
     }
+    this.#states[(leaf << STATE_BITS) + CAPACITY] = LEAF_SIZE;
     return leaf;
   }
 }
 
-/** Copies refs in the order of their leaf, which starts at `start`. Four per step take fewer instructions. */
-function copyRefs(
-  refs: Int32Array,
-  start: number,
-  order: Int32Array,
-  first: number,
-  into: Int32Array,
-  to: number,
-  count: number,
-): void {
-  let i = 0;
-  for (; i + 4 <= count; i += 4) {
-    const a = refs[start + (order[first + i]! & (LEAF_SIZE - 1))]!;
-    const b = refs[start + (order[first + i + 1]! & (LEAF_SIZE - 1))]!;
-    const c = refs[start + (order[first + i + 2]! & (LEAF_SIZE - 1))]!;
-    const d = refs[start + (order[first + i + 3]! & (LEAF_SIZE - 1))]!;
-    into[to + i] = a;
-    into[to + i + 1] = b;
-    into[to + i + 2] = c;
-    into[to + i + 3] = d;
-  }
-  for (; i < count; i++) into[to + i] = refs[start + (order[first + i]! & (LEAF_SIZE - 1))]!;
+/** The states of full-size leaves whose order is complete. */
+function statesOf(counts: Int32Array): Int32Array {
+  const states = new Int32Array(counts.length << STATE_BITS).fill(LEAF_SIZE);
+  for (let i = 0; i < states.length; i++) if ((i & CAPACITY) < CAPACITY) states[i] = counts[i >> STATE_BITS]!;
+  return states;
 }

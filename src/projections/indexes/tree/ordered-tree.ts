@@ -1,14 +1,15 @@
 import { assert } from '../../../platform/assert.js';
-import { checkLargeStack, hasLargeStack } from '../../../platform/stack-guard.js';
+import { checkStack, hasStack } from '../../../platform/stack-guard.js';
 import { compareKeys, compareParts, type Key } from '../../../codecs/keys/key.js';
 import { isStringPrefix, type RangeBound } from '../../../codecs/keys/key-range.js';
 import { LEAF_SIZE, LEAF_BITS, type EntryPosition } from './leaf-storage.js';
 import { ADDED, compareEntryPrefixes, ENTRY_BITS, type EntryArray } from './entry-array.js';
 import { lowerBound } from './search-hints.js';
 import { encodePrefix } from './key-prefix.js';
-import { DeferredEntries, type EntrySorter } from './deferred-entries.js';
+import { DeferredEntries } from './deferred-entries.js';
+import type { EntryKeyReader } from './entry-key-reader.js';
 import { Leaves } from './leaves.js';
-import type { EntryOrder } from './bulk-load.js';
+import { bulkLoad, type EntryOrder } from './bulk-load.js';
 import { EntryBuffer } from './entry-buffer.js';
 import { sortEntries, type TieBreaker } from './sort-entries.js';
 
@@ -16,40 +17,40 @@ import { sortEntries, type TieBreaker } from './sort-entries.js';
 const PENDING_MANY = 2048;
 
 /** Most entries that may be pending after a transaction: inserting them takes the first reader up to 5 ms … */
-const PENDING_MAX = 4096;
+const PENDING_MAX = 8192;
 
 /** … in small trees fewer, namely half of the tree's entries, but at least this number. */
 const PENDING_MIN = 256;
 
+/** Eight trees differ in the maximum by this step, so that those of a table insert after different transactions. */
+const PENDING_STEP = 256;
+let trees = 0;
+
 /** Most entries that may be pending within a transaction, to limit their memory during a load. */
 const PENDING_LIMIT = 2 ** 21;
 
-/** Fewer entries than this are inserted one by one, without sorting. */
-const SORT_MIN = 16;
+/** Fewer entries than this never make the tree rewrite its leaves. */
+const REBUILD_MIN = 16;
 
 /** Deferred entries that are inserted at a time in the background, which takes 1 to 4 ms. */
 const DEFERRED_SLICE = 2048;
-
-export interface EntryKeyReader extends EntrySorter {
-  /** The key itself, for entries with equal prefixes. */
-  fullKey(ref: number): Key;
-}
 
 /**
  * An ordered set of entries `(key, ref, added)`, stored in typed arrays only: the key's prefix, a number that
  * identifies the entry, and the version at which it was added. Entries are ordered by prefix, then by the key itself,
  * read through `EntryKeyReader`, then by ref.
  *
- * New entries are *pending* until someone reads the tree, or sorting them is worth it. Those of a load are *deferred*:
- * not even their prefixes are computed before a read, or before `catchUp` inserts them in the background.
+ * New entries are *pending* until someone reads the tree, or sorting them is worth it. Those of large transactions are
+ * *deferred*: not even their prefixes are computed before a read, or before `catchUp` inserts them in the background.
  *
  * The caller must keep a key readable through `EntryKeyReader` from its insertion until after its removal.
  */
 export class OrderedTree implements EntryOrder, TieBreaker {
   readonly #keys: EntryKeyReader;
-  readonly #leaves = new Leaves();
+  readonly #leaves = new Leaves(this);
   readonly #pending = new EntryBuffer();
   readonly #deferred = new DeferredEntries(this.#leaves.locator);
+  readonly #pendingMax = PENDING_MAX - PENDING_STEP * (trees++ % 8);
 
   constructor(keys: EntryKeyReader) {
     this.#keys = keys;
@@ -74,6 +75,12 @@ export class OrderedTree implements EntryOrder, TieBreaker {
   }
 
   insert(ref: number, added: number): void {
+    if (this.#deferred.count(added) && this.#deferred.size === 0) this.#deferred.takeFrom(this.#pending, added);
+    if (this.#deferred.size > 0) this.load(ref, added);
+    else this.#addPending(ref, added);
+  }
+
+  #addPending(ref: number, added: number): void {
     // Computed now, while the row is in the cache.
     this.#keys.encodePrefix(ref, 0, target);
     this.#leaves.locator.setPending(ref, this.#pending.add(target, ref, added));
@@ -82,7 +89,7 @@ export class OrderedTree implements EntryOrder, TieBreaker {
 
   /** As `insert`, for many entries of the same version that may not be read soon. */
   load(ref: number, added: number): void {
-    if (!this.#deferred.tryAdd(ref, added)) this.insert(ref, added);
+    if (!this.#deferred.tryAdd(ref, added)) this.#addPending(ref, added);
   }
 
   /** True if so many entries are pending or deferred that they should be inserted between transactions. */
@@ -109,21 +116,21 @@ export class OrderedTree implements EntryOrder, TieBreaker {
   }
 
   /** Inserts the pending entries into the leaves if there are at least `min`, and enough stack is free. */
-  flush(min: number = Math.min(PENDING_MAX, Math.max(PENDING_MIN, this.size >> 1))): void {
-    if (this.#pending.length >= min) {
-      // A stack overflow here would interrupt the end of a transaction.
-      if (hasLargeStack()) this.#insertPending();
-    } else if (this.#pending.length === 0) {
-      // A large transaction may have been undone.
-      this.#pending.clear(2 * min);
-    }
+  flush(min: number = Math.min(this.#pendingMax, Math.max(PENDING_MIN, this.size >> 1))): void {
+    // A large transaction may have been undone.
+    if (this.#pending.length === 0) this.#pending.clear(2 * min);
+    // A stack overflow here would interrupt the end of a transaction.
+    else if (this.#pending.length >= min && hasStack(this)) this.#insertPending();
   }
 
-  /** Finds the first entry after a bound; past the last leaf if there is none. */
-  seek(bound: RangeBound, position: EntryPosition): void {
+  /**
+   * Finds the first entry after a bound; past the last leaf if there is none.
+   * @param start the first parts of every key that is read before the next `seek`; other entries may stay deferred
+   */
+  seek(bound: RangeBound, position: EntryPosition, start: Key = []): void {
     if (this.#pending.length > 0 || this.#deferred.size > 0) {
-      checkLargeStack();
-      this.#insertAll();
+      checkStack(this);
+      this.#insertFor(start);
     }
     if (bound.parts.length === 0) this.#leaves.seekEnd(bound.side, position);
     else {
@@ -134,10 +141,6 @@ export class OrderedTree implements EntryOrder, TieBreaker {
 
   next(position: EntryPosition): void {
     this.#leaves.next(position);
-  }
-
-  previous(position: EntryPosition): boolean {
-    return this.#leaves.previous(position);
   }
 
   isAtEnd(position: EntryPosition): boolean {
@@ -158,11 +161,6 @@ export class OrderedTree implements EntryOrder, TieBreaker {
     return this.#compare(this.#leaves.entriesOf(position.leaf), this.#leaves.cellAt(position.leaf, position.at));
   }
 
-  /** Writes up to `max` refs between two positions to `refs`; moves `from` past them, and returns their number. */
-  take(from: EntryPosition, end: EntryPosition, refs: Int32Array, max: number): number {
-    return this.#leaves.take(from, end, refs, max);
-  }
-
   /** The number of entries between two bounds, without reading each. */
   countBetween(low: RangeBound, high: RangeBound): number {
     const from: EntryPosition = { leaf: 0, at: 0 };
@@ -174,7 +172,7 @@ export class OrderedTree implements EntryOrder, TieBreaker {
 
   /** Every entry in order, with the version at which it was added, for checks. */
   *entries(): Generator<readonly [ref: number, added: number]> {
-    this.#insertAll();
+    this.#insertFor([]);
     const position: EntryPosition = { leaf: 0, at: 0 };
     for (this.#leaves.skipLeafEnd(position); !this.isAtEnd(position); this.next(position))
       yield [this.refAt(position), this.addedAt(position)];
@@ -324,56 +322,64 @@ export class OrderedTree implements EntryOrder, TieBreaker {
     if (index < pending.length) locator.setPending(pending.refAt(index), index);
   }
 
-  #insertAll(): void {
+  /** Inserts all entries whose keys begin with `start`. */
+  #insertFor(start: Key): void {
     // These first, so that the deferred ones are a run in the order of their refs.
     this.#insertPending();
-    if (this.#leaves.size === 0 && this.#deferred.moveTo(this.#leaves, this.#keys)) return;
-    this.#encodeDeferred(Infinity);
+    if (this.#deferred.size === 0) return;
+    if (!this.#deferred.takeStart(start, this.#keys, (ref, added) => this.#addPending(ref, added))) {
+      if (this.#leaves.size === 0 && this.#deferred.moveTo(this.#leaves, this.#keys)) return;
+      this.#encodeDeferred(Infinity);
+    }
     this.#insertPending();
   }
 
   /** Makes up to `max` deferred entries pending. */
   #encodeDeferred(max: number): void {
     const { version } = this.#deferred;
-    for (let left = Math.min(max, this.#deferred.size); left > 0; left--) this.insert(this.#deferred.shift(), version);
+    for (let left = Math.min(max, this.#deferred.size); left > 0; left--)
+      this.#addPending(this.#deferred.shift(), version);
   }
 
   #insertPending(): void {
     const pending = this.#pending;
-    const count = pending.length;
-    if (count < SORT_MIN) for (let i = 0; i < count; i++) this.#insertOne(pending, i);
-    else {
+    const leaves = this.#leaves;
+    if (pending.length > 0) {
       const order = this.#keys.orderOf?.(pending) ?? sortEntries(pending, this);
-      // That many would split most leaves and leave them half empty.
-      if (count * 4 > this.#leaves.size) this.#leaves.rebuild(pending, order, this);
+      // Many would split most leaves and leave them half empty.
+      if (pending.length >= REBUILD_MIN && pending.length * 4 > this.#leaves.size)
+        leaves.replace(bulkLoad(leaves, pending, order, this));
       else this.#insertRun(pending, order);
     }
     // Keeps the capacity if it is small compared with the leaves.
-    pending.clear(this.#leaves.size / 16);
+    pending.clear(leaves.size >> 4);
   }
 
-  /** Inserts the entries of a run in key order, all those of a leaf at a time. */
+  /** Inserts the entries of a run in key order, those of the same leaf together. */
   #insertRun(run: EntryBuffer, order: Int32Array): void {
-    for (let next = 0, leaf = 0; next < run.length;) {
-      this.#setTargetFrom(run, order[next]!);
-      leaf = this.#withRoom(this.#findLeafFrom(leaf));
-      next = this.#leaves.insertRun(leaf, run, order, next, this);
+    const leaves = this.#leaves;
+    for (let i = 0, leaf = 0; i < run.length;) {
+      this.#setTargetFrom(run, order[i]!);
+      leaf = this.#findLeafFrom(leaf);
+      const room = leaves.roomIn(leaf);
+      if (room === 0) leaves.split(leaf);
+      else {
+        const end = this.#endInLeaf(leaf, run, order, i + 1, Math.min(run.length, i + room));
+        leaves.append(leaf, run, order, i, end);
+        i = end;
+      }
     }
   }
 
-  #insertOne(buffer: EntryBuffer, i: number): void {
-    const leaves = this.#leaves;
-    this.#setTargetFrom(buffer, i);
-    const leaf = this.#withRoom(this.#findLeaf());
-    const hint = leaves.hintOf(leaf, target);
-    leaves.insert(leaf, this.#firstNotBefore(leaf, hint), hint, target, this.#targetRef, buffer.addedAt(i));
-  }
-
-  /** Splits the leaf to which the target belongs if it is full; returns the one to which it belongs then. */
-  #withRoom(leaf: number): number {
-    if (!this.#leaves.isFull(leaf)) return leaf;
-    this.#leaves.split(leaf);
-    return this.#findLeafFrom(leaf);
+  /** Finds the first entry of a run, from index `from` to `to` of its order, that may not belong to the leaf. */
+  #endInLeaf(leaf: number, run: EntryBuffer, order: Int32Array, from: number, to: number): number {
+    if (leaf === this.#leaves.length - 1) return to;
+    const { numbers } = this.#leaves.firstEntries;
+    const next = this.#leaves.leafAt(leaf + 1) << ENTRY_BITS;
+    const [x, y, z] = [numbers[next]!, numbers[next + 1]!, numbers[next + 2]!];
+    let end = from;
+    while (end < to && run.isPrefixBelow(order[end]!, x, y, z)) end++;
+    return end;
   }
 
   #setTargetFrom(buffer: EntryBuffer, i: number): void {

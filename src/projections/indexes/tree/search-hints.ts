@@ -57,16 +57,20 @@ export class SearchHints {
     const scale = leaf << SCALE_BITS;
     const kind = scales[scale + KIND]!;
     if (kind === 0) return 0;
+    // One code path for all kinds of leaves: V8 discards compiled code at the first use of another one.
     const word = (kind & (HALVED - 1)) - 1;
-    for (let i = 0; i < word; i++)
-      if (numbers[at + i] !== scales[scale + i]) return numbers[at + i]! < scales[scale + i]! ? 0 : HINT_MAX;
+    const first = numbers[at]! - scales[scale]!;
+    const second = numbers[at + 1]! - scales[scale + 1]!;
+    const before = (word > 0 ? first : 0) || (word > 1 ? second : 0);
+    const outside = before < 0 ? 0 : HINT_MAX;
+    if (before !== 0) return outside;
     const value = numbers[at + word]!;
-    const next = word === WORDS - 1 ? 0 : numbers[at + word + 1]! - scales[scale + LOWEST]!;
-    // One code path for all kinds: few leaves are halved, and V8 discarded code optimized without them at the first.
+    const after = numbers[at + Math.min(word + 1, WORDS - 1)]! - scales[scale + LOWEST]!;
+    const next = word === WORDS - 1 ? 0 : after;
     const isHalved = kind >= HALVED;
     const isUpper = value > scales[scale + word]! && isHalved;
-    const first = isUpper ? scales[scale + HIGHEST]! : scales[scale + word]!;
-    const hint = hintAt(distance(value - first, next) * scales[scale + RATE]!, isHalved ? HALF - 1 : HINT_MAX);
+    const lowest = isUpper ? scales[scale + HIGHEST]! : scales[scale + word]!;
+    const hint = hintAt(distance(value - lowest, next) * scales[scale + RATE]!, isHalved ? HALF - 1 : HINT_MAX);
     return (isUpper ? HALF : 0) + hint;
   }
 

@@ -8,14 +8,12 @@ const CAPACITY_KEPT = 4096;
 
 /** Numbers per key prefix. */
 const WORDS = 3;
-/** Below this number of entries, insertion sort is faster than radix sort. */
-const RADIX_MIN = 24;
-/** From this number of entries on, wide digits are worth the cost of their counters. */
-const WIDE_MIN = 4096;
-/** Each number is split into halves of 24 bits, since bitwise operators have 32 bits; a digit is a part of a half. */
-const HALF_BITS = 24;
-const NARROW = 8;
-const WIDE = 12;
+/** Fewer entries than this are compared by their whole prefixes. */
+const NUMBERS_MIN = 8;
+/** Ranges with at most this many entries are sorted by insertion. */
+const INSERTION_MAX = 32;
+/** Most bits of a digit: its counters must fit into the processor's cache. */
+const DIGIT_BITS_MAX = 12;
 
 /** Compares entries with equal key prefixes. */
 export interface TieBreaker {
@@ -27,8 +25,12 @@ export interface TieBreaker {
 /** Receives a computed prefix. */
 const prefix = new Float64Array(WORDS);
 
-/** Occurrences of each digit value, for all digits of a sort. Shared, since only one sort runs at a time. */
-const counts = new Int32Array(Math.max((2 * HALF_BITS * 2 ** NARROW) / NARROW, (2 * HALF_BITS * 2 ** WIDE) / WIDE));
+/** By value of the low, and of the high digit: the number of entries, then the place of the next one. */
+const lowPlaces = new Int32Array(1 << DIGIT_BITS_MAX);
+const highPlaces = new Int32Array(1 << DIGIT_BITS_MAX);
+
+/** The lowest and the highest number of a range. */
+const bounds = new Float64Array(2);
 
 /**
  * Sorts entries by key prefix, most significant number first, and equal prefixes by `ties`. Long ranges use radix sort,
@@ -49,12 +51,17 @@ class Workspace {
   /** The numbers to sort by, in the current order, and the arrays for the next order. */
   readonly keys: Float64Array;
   readonly nextKeys: Float64Array;
+  /** In the order of the low digits: the high digits, and where the entries were before. */
+  readonly highDigits: Int32Array;
+  readonly places: Int32Array;
 
   constructor(size: number) {
     this.order = new Int32Array(size);
     this.nextOrder = new Int32Array(size);
     this.keys = new Float64Array(size);
     this.nextKeys = new Float64Array(size);
+    this.highDigits = new Int32Array(size);
+    this.places = new Int32Array(size);
   }
 
   /** A separate method: V8 compiles a long loop while it runs, without knowledge of the statements after it. */
@@ -72,23 +79,27 @@ class Sort {
   readonly #keys: Float64Array;
   readonly #nextKeys: Float64Array;
   readonly #nextOrder: Int32Array;
+  readonly #highDigits: Int32Array;
+  readonly #places: Int32Array;
   readonly #skip: number;
 
   /** @param skip bytes of the keys before the prefixes of these entries */
-  constructor(entries: EntryBuffer, { order, nextOrder, keys, nextKeys }: Workspace, ties: TieBreaker, skip = 0) {
+  constructor(entries: EntryBuffer, workspace: Workspace, ties: TieBreaker, skip = 0) {
     this.#skip = skip;
     this.#entries = entries;
-    this.#order = order;
     this.#ties = ties;
-    this.#keys = keys;
-    this.#nextKeys = nextKeys;
-    this.#nextOrder = nextOrder;
+    this.#order = workspace.order;
+    this.#nextOrder = workspace.nextOrder;
+    this.#keys = workspace.keys;
+    this.#nextKeys = workspace.nextKeys;
+    this.#highDigits = workspace.highDigits;
+    this.#places = workspace.places;
   }
 
   /** Sorts a range by one number of the prefixes, then each range of equal numbers by the next. */
   sort(word: number, from: number, to: number): void {
-    if (to - from < RADIX_MIN) {
-      this.#insertionSort(from, to);
+    if (to - from < NUMBERS_MIN) {
+      this.#sortFew(from, to);
       return;
     }
     if (word === WORDS) {
@@ -97,8 +108,8 @@ class Sort {
       return;
     }
     this.#readKeys(word, from, to);
-    // Ascending keys are already sorted.
-    if (!this.#areInOrder(from, to)) this.#radixSort(from, to);
+    if (word + 1 < WORDS && to - from > INSERTION_MAX) this.#refine(word + 1, from, to);
+    this.#sortNumbers(from, to);
     this.#sortTies(word + 1, from, to);
   }
 
@@ -135,6 +146,19 @@ class Sort {
     }
   }
 
+  /** If the numbers differ only in their lower halves, as for keys that begin alike, adds half of the next ones. */
+  #refine(word: number, from: number, to: number): void {
+    this.#findBounds(from, to);
+    const lowest = bounds[0]!;
+    if (bounds[1]! - lowest >= 0x1000000) return;
+    const entries = this.#entries;
+    for (let i = from; i < to; i++) {
+      const one = this.#order[i]!;
+      const next = entries.chunkOf(one).numbers[(entries.indexInChunk(one) << ENTRY_BITS) + word]!;
+      this.#keys[i] = (this.#keys[i]! - lowest) * 0x1000000 + Math.floor(next / 0x1000000);
+    }
+  }
+
   #areInOrder(from: number, to: number): boolean {
     const keys = this.#keys;
     for (let i = from + 1; i < to; i++) if (keys[i]! < keys[i - 1]!) return false;
@@ -167,7 +191,7 @@ class Sort {
     return (order || this.#ties.compareRefs(entries.refAt(a), entries.refAt(b))) < 0;
   }
 
-  #insertionSort(from: number, to: number): void {
+  #sortFew(from: number, to: number): void {
     const order = this.#order;
     for (let i = from + 1; i < to; i++) {
       const entry = order[i]!;
@@ -177,75 +201,112 @@ class Sort {
     }
   }
 
-  /** Sorts a range of integers below 2 ** 48, and the order with them. */
-  #radixSort(from: number, to: number): void {
-    const bits = to - from < WIDE_MIN ? NARROW : WIDE;
-    const digits = (2 * HALF_BITS) / bits;
-    this.#countDigits(from, to, bits);
-    let isInNext = false;
-    for (let digit = 0; digit < digits; digit++) {
-      if (!this.#toStartOffsets(digit << bits, 1 << bits, from, to)) continue;
-      if (isInNext) this.#scatter(from, to, bits, digit, this.#nextKeys, this.#nextOrder, this.#keys, this.#order);
-      else this.#scatter(from, to, bits, digit, this.#keys, this.#order, this.#nextKeys, this.#nextOrder);
-      isInNext = !isInNext;
-    }
-    if (isInNext) this.#copyBack(from, to);
-  }
-
-  /** Counts the values of each digit, from the least significant one on. */
-  #countDigits(from: number, to: number, bits: number): void {
-    const mask = (1 << bits) - 1;
-    const half = HALF_BITS / bits;
-    counts.fill(0, 0, (2 * half) << bits);
-    for (let i = from; i < to; i++) {
-      const high = Math.floor(this.#keys[i]! / 0x1000000);
-      const low = this.#keys[i]! - high * 0x1000000;
-      for (let digit = 0; digit < half; digit++) {
-        counts[(digit << bits) + ((low >>> (digit * bits)) & mask)]!++;
-        counts[((digit + half) << bits) + ((high >>> (digit * bits)) & mask)]!++;
-      }
-    }
-  }
-
-  /** Replaces a digit's counts by the offsets where its values start; returns false if all have the same value. */
-  #toStartOffsets(first: number, values: number, from: number, to: number): boolean {
-    let start = from;
-    for (let i = first; i < first + values; i++) {
-      const count = counts[i]!;
-      if (count === to - from) return false;
-      counts[i] = start;
-      start += count;
-    }
-    return true;
-  }
-
-  #scatter(
-    from: number,
-    to: number,
-    bits: number,
-    digit: number,
-    keys: Float64Array,
-    order: Int32Array,
-    nextKeys: Float64Array,
-    nextOrder: Int32Array,
-  ): void {
-    const half = HALF_BITS / bits;
-    const shift = (digit % half) * bits;
-    const mask = (1 << bits) - 1;
-    const first = digit << bits;
-    for (let i = from; i < to; i++) {
+  #insertionSort(from: number, to: number): void {
+    const order = this.#order;
+    const keys = this.#keys;
+    for (let i = from + 1; i < to; i++) {
+      const entry = order[i]!;
       const key = keys[i]!;
-      const high = Math.floor(key / 0x1000000);
-      const value = ((digit < half ? key - high * 0x1000000 : high) >>> shift) & mask;
-      const place = counts[first + value]!++;
-      nextKeys[place] = key;
-      nextOrder[place] = order[i]!;
+      let at = i;
+      for (; at > from && keys[at - 1]! > key; at--) {
+        order[at] = order[at - 1]!;
+        keys[at] = keys[at - 1]!;
+      }
+      order[at] = entry;
+      keys[at] = key;
     }
   }
 
-  #copyBack(from: number, to: number): void {
+  /** Sorts a range of numbers, and the order with them. */
+  #sortNumbers(from: number, to: number): void {
+    // Ascending keys are already sorted.
+    if (this.#areInOrder(from, to)) return;
+    if (to - from > INSERTION_MAX) this.#radixSort(from, to);
+    else this.#insertionSort(from, to);
+  }
+
+  /** Sorts by two digits, which tell where a number is between the lowest and the highest, then the ties. */
+  #radixSort(from: number, to: number): void {
+    const bits = Math.min(DIGIT_BITS_MAX, 32 - Math.clz32(to - from));
+    this.#findBounds(from, to);
+    const lowest = bounds[0]!;
+    // Turns the distance from the lowest number into two digits.
+    const rate = ((1 << (2 * bits)) - 1) / (bounds[1]! - lowest);
+    lowPlaces.fill(0, 0, 1 << bits);
+    highPlaces.fill(0, 0, 1 << bits);
+    this.#countDigits(from, to, bits, lowest, rate);
+    toPlaces(lowPlaces, 1 << bits, from);
+    toPlaces(highPlaces, 1 << bits, from);
+    this.#sortByLowDigit(from, to, bits, lowest, rate);
+    this.#sortByHighDigit(from, to);
     this.#keys.set(this.#nextKeys.subarray(from, to), from);
     this.#order.set(this.#nextOrder.subarray(from, to), from);
+    this.#sortEqualDigits(from, to, lowest, rate);
+  }
+
+  #findBounds(from: number, to: number): void {
+    let lowest = Infinity;
+    let highest = 0;
+    for (let i = from; i < to; i++) {
+      const key = this.#keys[i]!;
+      if (key < lowest) lowest = key;
+      if (key > highest) highest = key;
+    }
+    bounds[0] = lowest;
+    bounds[1] = highest;
+  }
+
+  #countDigits(from: number, to: number, bits: number, lowest: number, rate: number): void {
+    const mask = (1 << bits) - 1;
+    for (let i = from; i < to; i++) {
+      const digits = ((this.#keys[i]! - lowest) * rate) | 0;
+      lowPlaces[digits & mask]!++;
+      highPlaces[digits >> bits]!++;
+    }
+  }
+
+  #sortByLowDigit(from: number, to: number, bits: number, lowest: number, rate: number): void {
+    const mask = (1 << bits) - 1;
+    for (let i = from; i < to; i++) {
+      const digits = ((this.#keys[i]! - lowest) * rate) | 0;
+      const place = lowPlaces[digits & mask]!++;
+      this.#highDigits[place] = digits >> bits;
+      this.#places[place] = i;
+    }
+  }
+
+  #sortByHighDigit(from: number, to: number): void {
+    for (let i = from; i < to; i++) {
+      const place = highPlaces[this.#highDigits[i]!]!++;
+      const before = this.#places[i]!;
+      this.#nextKeys[place] = this.#keys[before]!;
+      this.#nextOrder[place] = this.#order[before]!;
+    }
+  }
+
+  #sortEqualDigits(from: number, to: number, lowest: number, rate: number): void {
+    for (let start = from; start < to;) {
+      const end = this.#endOfEqualDigits(start, to, lowest, rate);
+      if (end - start > 1) this.#sortNumbers(start, end);
+      start = end;
+    }
+  }
+
+  #endOfEqualDigits(start: number, to: number, lowest: number, rate: number): number {
+    const digits = ((this.#keys[start]! - lowest) * rate) | 0;
+    let end = start + 1;
+    while (end < to && (((this.#keys[end]! - lowest) * rate) | 0) === digits) end++;
+    return end;
+  }
+}
+
+/** Replaces the number of entries with each value of a digit by the place of the first one. */
+function toPlaces(counts: Int32Array, values: number, first: number): void {
+  let place = first;
+  for (let i = 0; i < values; i++) {
+    const count = counts[i]!;
+    counts[i] = place;
+    place += count;
   }
 }
 

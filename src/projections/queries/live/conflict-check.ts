@@ -1,22 +1,29 @@
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
-import type { Engine } from '../../tables/engine.js';
+import { isStackFull } from '../../../platform/stack-guard.js';
 import { ReadRanges } from './read-ranges.js';
 import type { Read } from '../read-set.js';
 
 /** Finds changes that conflict with a query: the row before or after has a key in a range that the query read. */
 export class ConflictCheck {
-  readonly #ranges: ReadRanges<true>;
+  readonly #ranges = new ReadRanges<true>();
 
-  constructor(engine: Pick<Engine, 'tables'>, reads: readonly Read[]) {
-    this.#ranges = new ReadRanges(engine);
+  constructor(reads: readonly Read[]) {
     for (const read of reads) this.#ranges.add(read, true);
   }
 
   firstConflict({ changes }: AnyBatch): AnyChange | undefined {
-    return changes.find((change) => {
-      const readers: true[] = [];
-      this.#ranges.findReaders(change, (reader) => readers.push(reader));
-      return readers.length > 0;
-    });
+    return changes.find((change) => this.#isConflict(change));
+  }
+
+  #isConflict(change: AnyChange): boolean {
+    let isRead = false;
+    try {
+      this.#ranges.findReaders(change, () => (isRead = true));
+    } catch (error) {
+      if (isStackFull(error)) throw error;
+      // An index may have no key for rows that were written before it was added, or after it was dropped.
+      return true;
+    }
+    return isRead;
   }
 }

@@ -68,7 +68,9 @@ function visit<O>(node: Node<O> | undefined, key: RangeBound, found: (owner: O) 
   if (node === undefined || compareBounds(node.highest, key) < 0) return;
   visit(node.left, key, found);
   if (compareBounds(node.interval.low, key) > 0) return;
-  if (compareBounds(node.interval.high, key) >= 0) node.owners.forEach(found);
+  const { high } = node.interval;
+  // `highest` has been compared already.
+  if (high === node.highest || compareBounds(high, key) >= 0) node.owners.forEach(found);
   visit(node.right, key, found);
 }
 

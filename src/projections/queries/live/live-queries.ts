@@ -9,7 +9,6 @@ import type { Log } from '../../../log/log.js';
 import { GuardedObservable } from '../../../log/streams/guarded-observable.js';
 import type { OnError } from '../../../log/streams/guarded-subscriber.js';
 import type { SafeSink } from '../../../log/streams/safe-sink.js';
-import type { Engine } from '../../tables/engine.js';
 import { ignoreRejection, isThenable, refusePromise } from '../../../platform/promises.js';
 import type { Subscribers } from '../../../log/streams/subscribers.js';
 import { ReadRanges, type ReadRange } from './read-ranges.js';
@@ -46,7 +45,6 @@ export interface LiveViews {
 }
 
 export interface LiveParts {
-  readonly engine: Engine;
   readonly log: Log;
   readonly feed: Feed;
   readonly views: LiveViews;
@@ -65,7 +63,7 @@ export interface LiveOptions {
  */
 export class LiveQueries implements Listener {
   readonly #parts: LiveParts;
-  readonly #ranges: ReadRanges<LiveQuery>;
+  readonly #ranges = new ReadRanges<LiveQuery>();
   readonly #queries = new Set<LiveQuery>();
   /** The number of subscriptions so far. Queries are run in the order in which they were subscribed to. */
   #subscribed = 0;
@@ -76,7 +74,6 @@ export class LiveQueries implements Listener {
 
   constructor(parts: LiveParts) {
     this.#parts = parts;
-    this.#ranges = new ReadRanges(parts.engine);
     parts.feed.add(this);
   }
 

@@ -2,7 +2,6 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../../codecs/keys/key.js';
 import type { AnyChange } from '../../../log/batch.js';
 import type { TableIndex } from '../../indexes/table-index.js';
-import type { Engine } from '../../tables/engine.js';
 import { compareIntervals, IntervalTree, type IntervalEntry } from './interval-tree.js';
 import type { Read } from '../read-set.js';
 
@@ -14,13 +13,15 @@ export interface ReadRange<O> {
 
 /** The index ranges that readers have read, in an interval tree for each index. */
 export class ReadRanges<O> {
-  readonly #trees = new Map<TableIndex, IntervalTree<O>>();
-
-  constructor(readonly engine: Pick<Engine, 'tables'>) {}
+  /** By the name of the table. */
+  readonly #trees = new Map<string, Map<TableIndex, IntervalTree<O>>>();
 
   add({ index, interval }: Read, reader: O): ReadRange<O> {
-    let tree = this.#trees.get(index);
-    if (tree === undefined) this.#trees.set(index, (tree = new IntervalTree()));
+    const { table } = index.place;
+    let trees = this.#trees.get(table);
+    if (trees === undefined) this.#trees.set(table, (trees = new Map()));
+    let tree = trees.get(index);
+    if (tree === undefined) trees.set(index, (tree = new IntervalTree()));
     return { tree, entry: tree.add(interval, reader) };
   }
 
@@ -29,14 +30,14 @@ export class ReadRanges<O> {
     if (ranges.length !== reads.length) return false;
     return reads.every(({ index, interval }, i) => {
       const { tree, entry } = ranges[i]!;
-      return tree === this.#trees.get(index) && compareIntervals(entry.interval, interval) === 0;
+      return tree === this.#treeOf(index) && compareIntervals(entry.interval, interval) === 0;
     });
   }
 
   /** Removes the tree of an index, and returns it. */
   delete(index: TableIndex): IntervalTree<O> | undefined {
-    const tree = this.#trees.get(index);
-    this.#trees.delete(index);
+    const tree = this.#treeOf(index);
+    this.#trees.get(index.place.table)?.delete(index);
     return tree;
   }
 
@@ -46,18 +47,26 @@ export class ReadRanges<O> {
 
   /** Calls `found` for the readers of each range that has a key of the row before or after a change. */
   findReaders({ table, before, after }: AnyChange, found: (reader: O) => unknown): void {
-    for (const index of this.engine.tables.get(table)!.indexes) {
-      const tree = this.#trees.get(index);
-      if (tree === undefined || tree.size === 0) continue;
+    const trees = this.#trees.get(table);
+    if (trees === undefined) return;
+    for (const [index, tree] of trees) {
+      if (tree.size === 0) continue;
       const old = keysOf(index, before);
-      for (const key of old) tree.findContaining(key, found);
+      const now = keysOf(index, after);
+      for (let i = 0; i < old.length; i++) tree.findContaining(old[i]!, found);
       // Most updates change the keys of few indexes.
-      for (const [i, key] of keysOf(index, after).entries())
-        if (i >= old.length || compareKeys(key, old[i]!) !== 0) tree.findContaining(key, found);
+      for (let i = 0; i < now.length; i++)
+        if (i >= old.length || compareKeys(now[i]!, old[i]!) !== 0) tree.findContaining(now[i]!, found);
     }
+  }
+
+  #treeOf(index: TableIndex): IntervalTree<O> | undefined {
+    return this.#trees.get(index.place.table)?.get(index);
   }
 }
 
+const NO_KEYS: readonly Key[] = [];
+
 function keysOf(index: TableIndex, row: Row | undefined): readonly Key[] {
-  return row === undefined ? [] : index.keysOf(row);
+  return row === undefined ? NO_KEYS : index.keysOf(row);
 }

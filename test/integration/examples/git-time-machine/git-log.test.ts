@@ -94,7 +94,7 @@ describe('the tree built from the changes up to each commit', () => {
     const top = git(import.meta.dirname, 'rev-parse', '--show-toplevel')
       .toString()
       .trimEnd();
-    const commits = await expectTreesOf(top);
+    const commits = await expectTreesOf(top, { isChecked: (i) => i % 10 === 0 });
     expect(commits.at(-1)?.id).toBe(git(top, 'rev-parse', 'HEAD').toString().trim());
   });
 

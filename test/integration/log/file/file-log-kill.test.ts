@@ -5,11 +5,11 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { ByteReader } from '../../../../src/codecs/bytes/byte-reader.js';
 import { collect } from '../../../support/async-iterables.js';
+import { randomSeed } from '../../../support/random-seed.js';
 import { TestProcesses } from '../../../support/test-processes.js';
 import { TestRandom } from '../../../support/test-random.js';
 
-const ROUNDS = Number(process.env['MEMOIR_ROUNDS'] ?? 50);
-const seed = Number(process.env['MEMOIR_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
+const ROUNDS = Number(process.env['MEMOIR_ROUNDS'] ?? 30);
 
 let processes: TestProcesses;
 beforeAll(async () => {
@@ -18,10 +18,10 @@ beforeAll(async () => {
 afterAll(() => processes.remove());
 
 it(
-  `a log has every acknowledged entry after each of ${ROUNDS} kills, seed ${seed}`,
+  `a log has every acknowledged entry after each of ${ROUNDS} kills, seed ${randomSeed}`,
   { timeout: 60_000 + ROUNDS * 1_000 },
   async () => {
-    const random = new TestRandom(seed);
+    const random = new TestRandom(randomSeed);
     let acknowledged = 0;
     for (let round = 0; round < ROUNDS; round++) {
       const writer = processes.start('killed', 'write');

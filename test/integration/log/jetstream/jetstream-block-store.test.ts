@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -52,8 +54,13 @@ nodeFailures(() => ({
     const connection = await connect({ servers: [...cluster.urls] });
     try {
       const { streams } = await jetstreamManager(connection);
-      const info = await streams.info(`memoir_${log}_blocks`);
-      return Number(info.cluster!.leader!.replace('node', ''));
+      // JetStream 2.9 can lose acknowledged blocks if its leader fails while another node is still catching up.
+      for (;;) {
+        const { leader, replicas = [] } = (await streams.info(`memoir_${log}_blocks`)).cluster!;
+        if (leader !== undefined && replicas.length === 2 && replicas.every(({ current }) => current))
+          return Number(leader.replace('node', ''));
+        await sleep(20);
+      }
     } finally {
       await connection.close();
     }

@@ -33,5 +33,5 @@ it('uses TLS, and signs in with a name and a password that no error shows', asyn
   expect(await guest.range()).toEqual({ first: 1, last: 3 });
   expect(await refusal(guest.append(4, bytesOf('block')))).toContain('memoir.log.blocks');
   expect(await blocksOf(store.read(1, 3))).toEqual(filled(1, 3));
-  expect(await refusal(open(cluster, { timeoutMs: 500 }))).toContain('certificate');
+  expect(await refusal(open(cluster, { timeoutMs: 2_000 }))).toContain('certificate');
 });

@@ -6,10 +6,13 @@ import { Buffer } from 'node:buffer';
 
 import avsc from 'avsc';
 import fc from 'fast-check';
+import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { avro } from 'memoir/avro';
 
+import { avscTypeOf } from '../../../../src/codecs/avro/avsc-type.js';
+import { shapeOf } from '../../../../src/codecs/shapes/shape-from-codec.js';
 import { avroTypeName, namedShapes, type NamedShapes } from '../../../../src/codecs/shapes/named-shapes.js';
 import { plainToJson } from '../../../../src/codecs/values/plain-json.js';
 import { avroName } from '../../../../src/codecs/shapes/avro-names.js';
@@ -20,6 +23,7 @@ import {
   shapedRows,
   checkDamagedBytes,
   checkBothEncodings,
+  checkBothEncodingsOfTexts,
   checkCanonicalBytes,
   encodeRow,
 } from '../../../support/row-codec-properties.js';
@@ -35,6 +39,27 @@ describe('rows encoded as Avro', () => {
   it('decode to a row or throw Damaged if their bytes are changed or truncated', () => checkDamagedBytes(avro));
 
   it('have the same bytes if they are written together with their canonical encoding', () => checkBothEncodings(avro));
+
+  it('have the same bytes then for strings of any length', () => checkBothEncodingsOfTexts(avro));
+
+  it('have the bytes that avsc makes', () => {
+    const check = (shape: Shape, row: unknown) => {
+      const { type } = avscTypeOf(shape, 'tests', false);
+      expect(encodeRow(avro, shape, row)).toEqual(new Uint8Array(type.toBuffer(row)));
+    };
+    const property = fc.property(shapedRows, ({ shape, rows }) => rows.forEach((row) => check(shape, row)));
+    fc.assert(property, { numRuns: runs(200) });
+    const Row = t.intersection([
+      t.strict({ text: t.string, n: t.number, list: t.array(t.string), state: t.keyof({ on: null, 'o"ff': null }) }),
+      t.partial({ more: t.string, state2: t.keyof({ a: null, b: null, c: null }) }),
+    ]);
+    for (const unit of ['a', 'ü'])
+      for (const length of [0, 62, 63, 64, 1024, 9000]) {
+        const text = unit.repeat(length);
+        check(shapeOf(Row), { text, n: Number.NaN, list: [text, 'b'], state: 'on', more: text });
+        check(shapeOf(Row), { text, n: length, list: [], state: 'o"ff', state2: 'c' });
+      }
+  });
 
   it('can be decoded by avsc with the schema alone', () => {
     fc.assert(

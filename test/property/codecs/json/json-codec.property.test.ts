@@ -12,6 +12,7 @@ import {
   shapedRows,
   checkDamagedBytes,
   checkBothEncodings,
+  checkBothEncodingsOfTexts,
   checkCanonicalBytes,
   encodeRow,
 } from '../../../support/row-codec-properties.js';
@@ -27,6 +28,8 @@ describe('rows encoded as JSON', () => {
   it('decode to a row or throw Damaged if their bytes are changed or truncated', () => checkDamagedBytes(json));
 
   it('have the same bytes if they are written together with their canonical encoding', () => checkBothEncodings(json));
+
+  it('have the same bytes then for strings of any length', () => checkBothEncodingsOfTexts(json));
 
   it('can be parsed with JSON.parse', () => {
     fc.assert(

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { ByteWriter } from '../../../../src/codecs/bytes/byte-writer.js';
 import { writeJsonNumber, writeJsonString } from '../../../../src/codecs/json/json-scalars.js';
+import { codePoint } from '../../../support/code-points.js';
 import { texts } from '../../../support/random-codecs.js';
 import { runs } from '../../../support/runs.js';
 
@@ -17,7 +18,7 @@ function written(write: (to: ByteWriter) => void): string {
 
 describe('writeJsonString', () => {
   it('writes the same text as JSON.stringify', () => {
-    const strings = fc.oneof(texts, fc.string({ unit: 'binary' }), fc.string({ unit: 'binary', minLength: 100 }));
+    const strings = fc.oneof(texts, fc.string({ unit: codePoint }), fc.string({ unit: codePoint, minLength: 100 }));
     fc.assert(
       fc.property(strings, (text) => {
         expect(written((to) => writeJsonString(text, to))).toBe(JSON.stringify(text));

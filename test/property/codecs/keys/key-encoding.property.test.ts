@@ -15,6 +15,7 @@ import {
   type KeyPart,
 } from '../../../../src/codecs/keys/key.js';
 import { MemoirError } from '../../../../src/platform/errors.js';
+import { codePoint } from '../../../support/code-points.js';
 import { runs } from '../../../support/runs.js';
 
 /** The first and last characters of the ranges that UTF-8 and UTF-16 encode differently, by code point. */
@@ -35,7 +36,7 @@ const SORTED_PARTS: readonly KeyPart[] = [null, false, true, ...NUMBERS, ...BIGI
 const character = fc.oneof(
   { weight: 2, arbitrary: fc.constantFrom(...CHARACTERS) },
   fc.integer({ min: 0xe000, max: 0xffff }).map((point) => String.fromCodePoint(point)),
-  fc.string({ unit: 'binary', minLength: 1, maxLength: 1 }),
+  codePoint,
 );
 const string = fc.string({ unit: character, maxLength: 4 });
 const number = fc.oneof(

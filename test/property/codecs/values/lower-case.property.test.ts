@@ -2,10 +2,11 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { lowerCase } from '../../../../src/codecs/values/lower-case.js';
+import { codePoint } from '../../../support/code-points.js';
 import { runs } from '../../../support/runs.js';
 
 const character = fc.oneof(
-  fc.string({ unit: 'binary', minLength: 1, maxLength: 1 }),
+  codePoint,
   fc.constantFrom(...Array.from('AZazÀÿĀİıΣσςЖжǅẞKⰀꭰᎠ\u{10400}\u{1e900}')),
   fc.constantFrom('\ud801', '\udc00'),
 );

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { bytesToPath, pathToBytes } from '../../../../examples/git-time-machine/git-path.js';
+import { codePoint } from '../../../support/code-points.js';
 
 /** Includes the private-use range that represents single bytes, U+F780 to U+F7FF, and its neighbours. */
 const character = fc.constantFrom(
@@ -46,8 +47,8 @@ describe('bytesToPath', () => {
 
   it('decodes UTF-8, except for characters of the private-use range', () => {
     fc.assert(
-      fc.property(fc.string({ unit: 'binary' }), (text) => {
-        fc.pre(text.isWellFormed() && !/[\uf780-\uf7ff]/.test(text));
+      fc.property(fc.string({ unit: codePoint }), (text) => {
+        fc.pre(!/[\uf780-\uf7ff]/.test(text));
         expect(bytesToPath(Buffer.from(text))).toBe(text);
       }),
       { numRuns: 100 },

@@ -82,7 +82,7 @@ const CASES: readonly (readonly [Script, SimulationOptions])[] = [
 type Options = SimulationOptions;
 
 /** `npm run test:crash` checks every case; otherwise, it is one of so many. */
-const SHARE = process.env['MEMOIR_ROUNDS'] === undefined ? 10 : 1;
+const SHARE = process.env['MEMOIR_ROUNDS'] === undefined ? 20 : 1;
 
 /** Runs a script with a fault at one call. */
 async function runWithFault(
@@ -194,7 +194,9 @@ describe('the simulation', () => {
         return Promise.resolve();
       }
     }
-    await expect(crashAtEachCall('appends', {}, true, () => new FaultyDisk())).rejects.toThrow(/lost|cannot be opened/);
+    await expect(crashAtEachCall('appends', {}, true, () => new FaultyDisk(), SHARE)).rejects.toThrow(
+      /lost|cannot be opened/,
+    );
   });
 
   it('detects a log that removes old files before a reset is committed', async () => {
@@ -204,7 +206,7 @@ describe('the simulation', () => {
         await super.rename(from, to);
       }
     }
-    const crashes = crashAtEachCall('resets', {}, true, () => new FaultyDisk());
+    const crashes = crashAtEachCall('resets', {}, true, () => new FaultyDisk(), SHARE);
     await expect(crashes).rejects.toThrow(/lost|missing|cannot be opened/);
   });
 
@@ -215,7 +217,7 @@ describe('the simulation', () => {
         return how === 'create' ? { ...file, sync: () => Promise.resolve() } : file;
       }
     }
-    const crashes = crashAtEachCall('appends', {}, true, () => new FaultyDisk());
+    const crashes = crashAtEachCall('appends', {}, true, () => new FaultyDisk(), SHARE);
     await expect(crashes).rejects.toThrow(/lost|snapshot|cannot be opened/);
   });
 });

@@ -2,12 +2,11 @@ import { expect, it } from 'vitest';
 
 import type { FileLogOptions } from '../../../../src/log-file.js';
 import { FileLogSimulation, type Action } from '../../../support/file-log-simulation.js';
+import { randomSeed } from '../../../support/random-seed.js';
 import { SimulatedDisk } from '../../../support/simulated-disk.js';
 import { TestRandom } from '../../../support/test-random.js';
 
 const LOGS = 60;
-const given = process.env['MEMOIR_SEED'];
-const randomSeed = given === undefined ? Math.floor(Math.random() * 2 ** 31) : Number(given);
 
 function randomAction(random: TestRandom): Action {
   const kind = random.below(20);

@@ -73,6 +73,8 @@ class UniqueKeyMapTest implements ModelTest {
     this.#width = random.below(4);
     this.#table = this.#newTable();
     this.#model.clear();
+    // Their width may be different.
+    this.#keys.length = this.#freeRefs.length = 0;
     this.#peak = 0;
     [this.#hash, this.#sizeMax] = random.pick(HASHES);
     if (random.bool(0.3)) this.#sizeMax = 10;

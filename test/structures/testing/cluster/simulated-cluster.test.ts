@@ -6,9 +6,8 @@ import {
   type Counters,
   type SimulationOptions,
 } from '../../../support/counter-cluster.js';
+import { randomSeed } from '../../../support/random-seed.js';
 
-const given = process.env['MEMOIR_SEED'];
-const randomSeed = given === undefined ? Math.floor(Math.random() * 2 ** 31) : Number(given);
 /** The number of random seeds. */
 const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 5);
 

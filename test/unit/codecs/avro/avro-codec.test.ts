@@ -4,7 +4,7 @@ import avsc from 'avsc';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { bytes, createStore, date, table } from 'memoir';
+import { bytes, createStore, date, readSnapshot, table } from 'memoir';
 import { avro } from 'memoir/avro';
 
 import type { RowCoder } from '../../../../src/codecs/schema/byte-codec.js';
@@ -48,6 +48,16 @@ describe('the Avro codec', () => {
     for (const value of [-(2 ** 52) - 1, -(2 ** 53) + 1, 2 ** 53 - 1, 2 ** 60, -(2 ** 63)])
       expect(roundTrip(t.Int, value)).toBe(value);
     expect(roundTrip(date, new Date(-8.64e15))).toEqual(new Date(-8.64e15));
+  });
+
+  it('keeps NaN and integers beyond 2^52 in optional fields of a snapshot', async () => {
+    const row = { id: 'a', real: Number.NaN, low: -(2 ** 53) + 1, high: 2 ** 52 };
+    const Row = t.intersection([t.strict({ id: t.string }), t.partial({ real: t.number, low: t.Int, high: t.Int })]);
+    const tables = { rows: table(Row, { primaryKey: 'id' }) };
+    const store = createStore({ tables, codec: avro });
+    store.transact((tx) => tx.rows.insert(row));
+    const snapshot = await readSnapshot(await store.snapshot().toBytes(), { codec: avro });
+    expect(createStore({ tables, codec: avro, snapshot }).now().rows.get('a')).toEqual(row);
   });
 
   it('encodes 64-bit integers, and rejects larger ones', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { crc32c } from '../../../../src/codecs/bytes/crc32c.js';
-import { hash128 } from '../../../../src/codecs/bytes/hash128.js';
+import { hash128, hash128Into } from '../../../../src/codecs/bytes/hash128.js';
 
 const ascii = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0));
 const hex = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
@@ -46,6 +46,15 @@ describe('hash128', () => {
     const hashes = new Uint8Array(16 * 256);
     for (let i = 0; i < 256; i++) hashes.set(hash128(key.subarray(0, i), 256 - i), 16 * i);
     expect(new DataView(hash128(hashes).buffer).getUint32(0, true)).toBe(0xb3ece62a);
+  });
+
+  it('does not depend on the bytes behind', () => {
+    const [words, others] = [new Uint32Array(4), new Uint32Array(4)];
+    for (let length = 0; length <= 33; length++) {
+      hash128Into(new DataView(new Uint8Array(64).fill(7, 0, length).buffer), length, words);
+      hash128Into(new DataView(new Uint8Array(64).fill(7).buffer), length, others);
+      expect(others).toEqual(words);
+    }
   });
 
   it('hashes a subarray like a copy', () => {

@@ -51,6 +51,8 @@ describe('shapeOf', () => {
 
   it('recognizes a refinement as t.Int only if it accepts integers alone', () => {
     expect(fieldShape(t.refinement(t.number, (n) => n > 0, 'Int'))).toEqual({ kind: 'number' });
+    // Accepts NaN and Infinity, too.
+    expect(fieldShape(t.refinement(t.number, (n) => !(n % 1), 'Int'))).toEqual({ kind: 'number' });
     expect(fieldShape(t.refinement(t.number, Number.isInteger, 'Int'))).toEqual({ kind: 'int' });
   });
 

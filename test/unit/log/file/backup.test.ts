@@ -19,7 +19,7 @@ import { openStore, table } from 'memoir';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import type { FileIdentity } from '../../../../src/log/file/host/disk.js';
+import type { Disk, FileIdentity } from '../../../../src/log/file/host/disk.js';
 import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
 import { fastDisk } from '../../../support/fast-disk.js';
 
@@ -73,6 +73,59 @@ describe('backup', () => {
     expect(restored.asOf(10).tasks.size).toBe(10);
     expect(restored.lineage).not.toBe(store.lineage);
     await restored.close();
+  });
+
+  it('copies what is left of the history if the writer removes old files meanwhile', async () => {
+    const store = await open('data', { segmentBytes: 1000 });
+    await insert(store, 1, 300);
+    await store.saveSnapshot();
+    await insert(store, 301, 310);
+    await store.close();
+    const dir = join(root, 'data');
+    const disk: Disk = {
+      ...nodeDisk,
+      open: (path, how) => {
+        const segments = readdirSync(dir).filter((name) => name.startsWith('log-'));
+        if (path.startsWith(join(dir, 'log-')))
+          for (const name of segments.slice(0, Math.min(2, segments.length - 5))) unlinkSync(join(dir, name));
+        return nodeDisk.open(path, how);
+      },
+    };
+    const { floor, head, isWhole } = await fileLog({ dir, host: { disk } }).backup(join(root, 'backup'));
+    expect([floor > 1, head, isWhole]).toEqual([true, 310, true]);
+    const copy = await open('backup');
+    expect(copy.now().tasks.size).toBe(310);
+    await copy.close();
+  });
+
+  it('never mixes the files of a log with those that replace it meanwhile', async () => {
+    const other = await open('other');
+    const store = await open('data', { segmentBytes: 1 });
+    const write = async (to: Store, text: string, ids: readonly number[]) => {
+      for (const id of ids) await to.transact((tx) => tx.tasks.insert({ id, text }));
+    };
+    await write(other, 'new', [1, 2, 3]);
+    await write(store, 'old', [1, 2, 3]);
+    await store.saveSnapshot();
+    await write(store, 'old', [4]);
+    const dir = join(root, 'data');
+    let isRestored = false;
+    const disk: Disk = {
+      ...nodeDisk,
+      async open(path, how) {
+        const file = await nodeDisk.open(path, how);
+        if (isRestored || !path.startsWith(join(dir, 'snapshot-'))) return file;
+        isRestored = true;
+        await store.restore(await other.snapshot().toBytes());
+        await write(store, 'new', [4]);
+        return file;
+      },
+    };
+    await fileLog({ dir, host: { disk } }).backup(join(root, 'backup'));
+    await Promise.all([store.close(), other.close()]);
+    const copy = await open('backup');
+    expect([1, 4].map((id) => copy.now().tasks.get(id)?.text)).toEqual(['new', 'new']);
+    await copy.close();
   });
 
   it('rejects a damaged log, and leaves no files', async () => {

@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -7,6 +7,9 @@ import { json, openStore, table } from 'memoir';
 import { avro } from 'memoir/avro';
 import { fileLog } from 'memoir/log/file';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+
+import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
+import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
 
 const tables = { items: table(t.strict({ id: t.Int, text: t.string }), { primaryKey: 'id' }) };
 const events = { Made: t.strict({ id: t.Int }) };
@@ -82,6 +85,32 @@ describe('a repair with the option latest', () => {
       rmSync(copy, { recursive: true });
     }
     rmSync(original, { recursive: true });
+  });
+
+  it('keeps releases that know only format 1 from appending to files that are still to be replaced', async () => {
+    cpSync(join(import.meta.dirname, '../../../golden/format-1/avro'), dir, { recursive: true });
+    let isDead = false;
+    const rename = async (from: string, to: string) => {
+      if (isDead) throw new Error('the process has died');
+      await nodeDisk.rename(from, to);
+      isDead = /replace-[0-9a-f]{32}$/.test(to);
+    };
+    const latest = new Date(1000);
+    const dying = fileLog({ dir, host: { disk: { ...nodeDisk, rename } } });
+    await expect(dying.repair({ latest })).rejects.toThrow('the process has died');
+    const formats = readdirSync(dir).flatMap((name) => {
+      // The number has a length before it.
+      const text = name.startsWith('log-') ? readFileSync(join(dir, name), 'latin1') : '';
+      return /memoir\.format.(\d)/s.exec(text)?.[1] ?? [];
+    });
+    expect(formats).toEqual(['1', '2']);
+
+    const schema = schemaOf('a');
+    const log = await fileLog({ dir, isCopy: false }).open();
+    const { head } = log;
+    await log.append(bodiesAfter(head, 2), schema);
+    await log.close();
+    expect(await fileLog({ dir }).verify()).toMatchObject({ isWhole: true, isClean: true, head: head + 2 });
   });
 
   it('refuses an invalid date', async () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import type { DiskFile } from '../../../../src/log-file.js';
-import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
+import { bodiesAfter, collect, schemaOf } from '../../../support/byte-log-contract.js';
 import { SimulatedDisk } from '../../../support/simulated-disk.js';
 import { SimulatedHost } from '../../../support/simulated-host.js';
 
@@ -32,6 +32,54 @@ class SlowDisk extends SimulatedDisk {
     return { ...file, sync: async () => (await this.gate, await file.sync()) };
   }
 }
+
+describe('a follower whose writer removes files', () => {
+  it('reports batches that were compacted since it read the folder, and a gap as damage', async () => {
+    const disk = new SimulatedDisk();
+    const plan = new SimulatedHost().plan(disk, { segmentBytes: 100 });
+    const log = await plan.open();
+    for (let i = 0; i < 4; i++) await log.append(bodiesAfter(log.head, 3), schema);
+    const segments = disk.paths.filter((path) => path.includes('/log-')).toSorted();
+    expect(segments).toHaveLength(4);
+    const reader = await plan.follow();
+    const read = async (from: number) => {
+      const offsets: number[] = [];
+      for await (const { offset } of reader.read(from)) offsets.push(offset);
+      return offsets;
+    };
+    await disk.remove(segments[1]!);
+    await expect(read(4)).rejects.toMatchObject({ code: 'Damaged', file: segments[1] });
+    await disk.remove(segments[0]!);
+    await expect(read(4)).rejects.toMatchObject({ code: 'OffsetCompacted' });
+    expect(await read(reader.floor)).toEqual([7, 8, 9, 10, 11, 12]);
+  });
+
+  it('reports them as compacted to all of its readers, also while it reads the folder again', async () => {
+    const disk = new SimulatedDisk();
+    const plan = new SimulatedHost().plan(disk, { segmentBytes: 100 });
+    const log = await plan.open();
+    for (let i = 0; i < 4; i++) await log.append(bodiesAfter(log.head, 3), schema);
+    const reader = await plan.follow();
+    const read = (from: number) => collect(reader.read(from));
+    await log.compact(4);
+    let lists = 0;
+    let second: Promise<unknown> | undefined;
+    const list = disk.list.bind(disk);
+    disk.list = async (path) => {
+      const names = await list(path);
+      if (lists++ === 0) {
+        await log.compact(7);
+        second = expect(read(4)).rejects.toMatchObject({ code: 'OffsetCompacted' });
+        for (let i = 0; i < 100; i++) await Promise.resolve();
+      }
+      return names;
+    };
+    await expect(read(1)).rejects.toMatchObject({ code: 'OffsetCompacted' });
+    await second;
+    await reader.close();
+    await log.close();
+  });
+});
 
 describe('a closed follower', () => {
   it.each([0, 1, 2, 9])('has no open file after %i entries were requested', async (count) => {

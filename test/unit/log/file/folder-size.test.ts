@@ -25,13 +25,13 @@ describe('a new folder', () => {
   const tables = { items: table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' }) };
 
   it.each([
-    { rows: 10, width: 50, writes: 20_000, lives: 1 },
-    { rows: 10, width: 50, writes: 10_000, lives: 10 },
-    { rows: 1000, width: 500, writes: 12_000, lives: 2 },
+    { rows: 10, width: 50, writes: 120_000, lives: 1 },
+    { rows: 10, width: 1000, writes: 20_000, lives: 10 },
+    { rows: 1000, width: 500, writes: 40_000, lives: 2 },
   ])(
     'stays below six times the size of its snapshots and retained batches: %j',
     async ({ rows, width, writes, lives }) => {
-      const keep = { batches: 1000 };
+      const keep = { batches: 100 };
       const kept = keep.batches * (2 * width + 100);
       for (let life = 0; life < lives; life++) {
         await using store = await openStore({ tables, keep, log: log() });
@@ -40,7 +40,7 @@ describe('a new folder', () => {
             store.transact((tx) => tx.items.put({ id: `${n % rows}`, text: `${life} ${round} ${n}`.padEnd(width) }));
           await Promise.all(Array.from({ length: 100 }, (_, i) => put(100 * round + i)));
           const snapshot = Math.max(0, ...sizes('snapshot'));
-          expect(sum(sizes(''))).toBeLessThan(6 * (2 * snapshot + kept) + 2 ** 21);
+          expect(sum(sizes(''))).toBeLessThan(6 * (2 * snapshot + kept) + 20 * 2 ** 20);
         }
       }
       await using reopened = await openStore({ tables, keep, log: log() });

@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { openStore, table } from '../../../../src/index.js';
 import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
@@ -24,7 +24,7 @@ describe('a full disk', () => {
       disk.faults = (_, name, path) => (name === call && path.includes('snapshot-') ? 'ENOSPC' : undefined);
       const put = (n: number) => store.transact((tx) => tx.notes.put({ id: `${n % 7}`, text: `${n} `.repeat(200) }));
       for (let n = 1; n <= 20; n++) await put(n);
-      await vi.waitFor(() => expect(errors.length).toBeGreaterThan(0));
+      await expect.poll(() => errors.length).toBeGreaterThan(0);
       await expect(store.saveSnapshot()).rejects.toMatchObject({ code: 'LogRefused', cause: { code: 'ENOSPC' } });
       expect(errors.splice(0)[0]).toMatchObject({ code: 'LogRefused', cause: { code: 'ENOSPC' } });
       expect(await unfinished(disk)).toEqual([]);

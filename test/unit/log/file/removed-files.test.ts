@@ -1,6 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, unlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 
 import { fileLog } from 'memoir/log/file';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -43,12 +44,13 @@ describe('a log whose files are changed by others while it is open', () => {
     await expect(fileLog({ dir }).open()).rejects.toMatchObject({ code: 'Damaged' });
   });
 
-  it('acknowledges nothing that goes into a replaced file, and opens with the new one', async () => {
+  it('soon acknowledges nothing that goes into a replaced file, and opens with the new one', async () => {
     const { log } = await opened();
     const backup = readFileSync(newest('log-'));
     await append(log);
     writeFileSync(join(dir, 'new'), backup);
     renameSync(join(dir, 'new'), newest('log-'));
+    await setTimeout(20);
     await expect(append(log)).rejects.toThrow('replaced');
     await log.close();
     const again = await fileLog({ dir }).open();
@@ -66,14 +68,16 @@ describe('a log whose files are changed by others while it is open', () => {
   });
 
   it('refuses to write after its lock was overwritten by a backup', async () => {
+    let sendHeartbeat = () => {};
     const { log, told } = await opened({
-      every: (ms: number, then: () => void) => {
-        const timer = setInterval(then, ms / 100);
-        return () => clearInterval(timer);
+      every: (_ms: number, then: () => void) => {
+        sendHeartbeat = then;
+        return () => undefined;
       },
     });
     const backup = readFileSync(newest('lock-'), 'utf8');
     writeFileSync(newest('lock-'), backup.replace(/"token":"./, '"token":"x'));
+    sendHeartbeat();
     expect(await told).toMatchObject({ code: 'LogRefused' });
     await expect(append(log)).rejects.toMatchObject({ code: 'LogRefused' });
     await log.close();

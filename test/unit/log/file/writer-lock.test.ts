@@ -79,12 +79,29 @@ const upTo = (n: number) => Array.from({ length: n }, (_, i) => i + 1);
 
 describe('the lock of a log', () => {
   it('rejects a second writer in another container, with the name of the first', async () => {
-    const first = await fileLog({ dir, host: container('a') }).open();
-    await expect(fileLog({ dir, host: container('b') }).open()).rejects.toMatchObject({
+    let beat: () => void = () => undefined;
+    const every = (_: number, then: () => void) => {
+      beat = then;
+      return () => undefined;
+    };
+    const first = await fileLog({ dir, host: { ...container('a'), every } }).open();
+    /** Waits for a heartbeat of the first writer. */
+    const after = (_: number, then: () => void) => {
+      const before = readFileSync(join(dir, 'lock-1'));
+      beat();
+      const timer = setInterval(() => {
+        if (readFileSync(join(dir, 'lock-1')).equals(before)) return;
+        clearInterval(timer);
+        then();
+      }, 1);
+      return () => clearInterval(timer);
+    };
+    const second = { ...container('b'), after };
+    await expect(fileLog({ dir, host: second }).open()).rejects.toMatchObject({
       code: 'LogLocked',
       holder: 'process 1 on "a"',
     });
-    const sameName = { ...container('b'), me: { ...container('b').me, host: 'a' } };
+    const sameName = { ...second, me: { ...second.me, host: 'a' } };
     await expect(fileLog({ dir, host: sameName }).open()).rejects.toMatchObject({
       holder: 'process 1 in another container',
     });
@@ -124,7 +141,22 @@ describe('the lock of a log', () => {
       beat = then;
       return () => undefined;
     };
-    const log = await fileLog({ dir, host: { ...container('a'), every } }).open();
+    let sending: Uint8Array | undefined;
+    let sent = 0;
+    const open: Disk['open'] = async (path, how) => {
+      const file = await nodeDisk.open(path, how);
+      const write = async (bytes: Uint8Array, at: number) => {
+        if (!path.endsWith('lock-1')) return file.write(bytes, at);
+        sending = bytes;
+        const count = await file.write(bytes, at);
+        sending = undefined;
+        sent++;
+        return count;
+      };
+      return { ...file, write };
+    };
+    const log = await fileLog({ dir, host: { ...container('a'), every, disk: { ...nodeDisk, open } } }).open();
+    const isBeingWritten = () => sending !== undefined && !readFileSync(join(dir, 'lock-1')).equals(sending);
     const lost = vi.fn();
     log.onFailure(lost);
     const beats = () => (JSON.parse(readFileSync(join(dir, 'lock-1'), 'utf8')) as { beat: number }).beat;
@@ -132,18 +164,20 @@ describe('the lock of a log', () => {
     const elapsed = vi.spyOn(platform, 'elapsed').mockImplementation(() => now);
     onTestFinished(() => elapsed.mockRestore());
     for (let turns = 0; turns < 6; turns++) {
+      const sentBefore = sent;
       beat();
       for (let i = 0; i < 20; i++) await Promise.resolve();
       for (let i = 0; i < turns; i++) await new Promise((resolve) => setImmediate(resolve));
       // The file operation that has begun ends meanwhile.
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+      do Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+      while (isBeingWritten());
       const before = beats();
       for (let i = 0; i < 3; i++) {
         now += 3000;
         log.appendSync!(bodiesAfter(log.head, 1), schemaOf('a'));
       }
       expect(beats()).toBe(before + 3);
-      await new Promise((resolve) => setTimeout(resolve, 20));
+      await expect.poll(() => sent).toBeGreaterThan(sentBefore);
     }
     expect(lost).not.toHaveBeenCalled();
     writeFileSync(join(dir, 'lock-1'), 'overwritten');
@@ -164,7 +198,7 @@ describe('the lock of a log', () => {
     };
     const log = await fileLog({ dir, host: { ...container('a'), disk: { ...nodeDisk, open } } }).open();
     beats = 0;
-    await vi.waitFor(() => expect(beats).toBeGreaterThan(3));
+    await expect.poll(() => beats).toBeGreaterThan(3);
     await log.append(bodiesAfter(0, 1), schemaOf('a'));
     await log.close();
   });
@@ -201,6 +235,19 @@ describe('the lock of a log', () => {
     await paused.close();
     await next.close();
     expect(await fileLog({ dir }).verify()).toMatchObject({ isWhole: true, head: 3 });
+  });
+
+  it('is taken although Windows refuses to remove a temporary file that another program reads', async () => {
+    const refused: string[] = [];
+    const remove = async (path: string) => {
+      if (!path.endsWith('.tmp') || refused.length > 0) return nodeDisk.remove(path);
+      refused.push(path);
+      throw Object.assign(new Error('the file is busy'), { code: 'EBUSY' });
+    };
+    const log = await fileLog({ dir, host: { disk: { ...nodeDisk, remove } } }).open();
+    expect(refused).toHaveLength(1);
+    await log.close();
+    expect(readdirSync(dir)).toEqual(['clean', 'lock-1']);
   });
 
   it('does not lock a copy of the folder', async () => {

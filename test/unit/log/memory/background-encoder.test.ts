@@ -2,15 +2,12 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, date, readSnapshot, table, type Store } from '../../../../src/index.js';
+import { BackgroundEncoder } from '../../../../src/log/memory/background-encoder.js';
 import { MemoryLog } from '../../../../src/log/memory/memory-log.js';
+import { idle } from '../../../support/background-work.js';
 
 const Item = t.intersection([t.strict({ id: t.string, n: t.number }), t.partial({ at: date })]);
 const tables = { items: table(Item, { primaryKey: 'id', indexes: { byN: ['n'] } }) };
-
-/** Waits until the background encoder has caught up. */
-async function idle(): Promise<void> {
-  for (let i = 0; i < 200; i++) await new Promise<void>((resolve) => void setTimeout(resolve, 0));
-}
 
 /** Writes `count` small batches, and returns them. */
 function write(store: Store<typeof tables>, count: number): unknown[] {
@@ -23,6 +20,17 @@ function write(store: Store<typeof tables>, count: number): unknown[] {
     }, options) as { readonly result?: unknown };
     return batch;
   });
+}
+
+const body = new Uint8Array(60);
+const codec = { encode: () => body, decoder: undefined as never, fingerprint: '', frozen: false };
+
+/** A log with ten segments. */
+function filledLog(): MemoryLog {
+  const log = new MemoryLog('one');
+  const batch = { at: 0, id: undefined, meta: {}, changes: [], events: [] };
+  for (let offset = 1; offset <= 10_240; offset++) log.append([{ ...batch, offset }], { expect: offset - 1 });
+  return log;
 }
 
 describe('encoded batches', () => {
@@ -89,14 +97,24 @@ describe('encoded batches', () => {
   });
 
   it('need less than 10% more memory than their bytes', () => {
-    const log = new MemoryLog('one');
-    const body = new Uint8Array(60);
-    const codec = { encode: () => body, decoder: undefined as never, fingerprint: '', frozen: false };
-    const batch = { at: 0, id: undefined, meta: {}, changes: [], events: [] };
-    for (let offset = 1; offset <= 10_240; offset++) log.append([{ ...batch, offset }], { expect: offset - 1 });
+    const log = filledLog();
     while (log.encodeStep(codec));
     const encoded = 6 * 1024;
     expect(log.encodedBytes).toBeGreaterThan(encoded * body.length);
     expect(log.encodedBytes).toBeLessThan(encoded * body.length * 1.1);
+  });
+
+  it('are not added once the store is closed', async () => {
+    const log = filledLog();
+    const encoder = new BackgroundEncoder({
+      log,
+      codec: () => codec,
+      elapsed: () => 0,
+      pause: () => Promise.resolve(),
+    });
+    encoder.deliver();
+    encoder.end();
+    await idle();
+    expect(log.encodedBytes).toBe(0);
   });
 });

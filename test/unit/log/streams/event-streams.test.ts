@@ -116,8 +116,7 @@ describe('a stream of events', () => {
   it('can be read from encoded batches, and frees its memory with them', async () => {
     const store = open({ keep: { batches: 9000 } });
     for (let i = 1; i <= 9000; i++) count(store, i % 100 === 0 ? 'rare' : `often ${i % 3}`, i);
-    for (let i = 0; i < 200; i++) await new Promise<void>((resolve) => void setTimeout(resolve, 0));
-    expect(store.batch(1)).not.toBe(store.batch(1));
+    await expect.poll(() => store.batch(1) === store.batch(1)).toBe(false);
     const wanted = Array.from({ length: 90 }, (_, i) => ({ n: (i + 1) * 100 }));
     expect(data(store.stream('rare').read())).toEqual(wanted);
     expect(data(store.stream('rare').read({ reverse: true }))).toEqual(wanted.toReversed());

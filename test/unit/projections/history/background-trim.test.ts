@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { createStore, table } from '../../../../src/index.js';
 
@@ -48,7 +48,7 @@ describe('history pinned by a view', () => {
     const { store, view } = storeWithPinnedHistory(20_000);
     view.close();
     expect(store.stats().tables.items.past).toBe(20_000);
-    await vi.waitFor(() => expect(store.stats().tables.items.past).toBe(10));
+    await expect.poll(() => store.stats().tables.items.past).toBe(10);
     store.check();
   });
 
@@ -59,7 +59,7 @@ describe('history pinned by a view', () => {
     await follower.next();
     expect(store.floor).toBeLessThan(3);
     await follower.return?.();
-    await vi.waitFor(() => expect([store.floor, store.stats().tables.items.past]).toEqual([19_991, 10]));
+    await expect.poll(() => [store.floor, store.stats().tables.items.past]).toEqual([19_991, 10]);
     store.check();
   });
 
@@ -68,7 +68,7 @@ describe('history pinned by a view', () => {
     for (let n = 1; n <= 20_000; n++) store.transact((tx) => tx.items.put({ id: 'a', n }));
     store.compact(store.head);
     expect(store.stats().log.batches).toBe(20_000 - 4096);
-    await vi.waitFor(() => expect([store.stats().log.batches, store.stats().tables.items.past]).toEqual([1, 1]));
+    await expect.poll(() => [store.stats().log.batches, store.stats().tables.items.past]).toEqual([1, 1]);
     store.check();
   });
 });

@@ -123,11 +123,11 @@ const faults: Readonly<Record<string, (used: UsedStore) => void>> = {
   } as never),
   'a history entry missing from a partition': (used) => {
     const partition = indexOf(used, 'byN').history.partitionsAt(1)[0]!;
-    const { sources, lifetimes } = partition.leaves[0]!;
-    partition.remove(sources[0], lifetimes[0]!);
+    const { sources, columns } = partition.leafAt(0);
+    partition.remove(sources[0], columns.lifetimes[0]!);
   },
   'a history entry with a changed removal version': (used) => {
-    indexOf(used, 'byTag').history.partitionsAt(1)[0]!.leaves[0]!.lifetimes[1]! += 1;
+    indexOf(used, 'byTag').history.partitionsAt(1)[0]!.leafAt(0).columns.lifetimes[1]! += 1;
   },
   'a key missing from the hash table of a unique index': withMethod(UniqueKeyMap.prototype, 'add', () => false),
   'a removed key in the hash table of a unique index': withMethod(UniqueKeyMap.prototype, 'remove', () => undefined),

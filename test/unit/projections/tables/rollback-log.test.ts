@@ -10,6 +10,8 @@ describe('a transaction that is rolled back', () => {
     const store = createStore({ tables, mode: 'production' });
     const ids = Array.from({ length: 80_000 }, (_, n) => `i${n}`);
     store.transact((tx) => ids.forEach((id, n) => tx.items.insert({ id, n })));
+    // Reads the indexes, whose entries are deferred until then.
+    store.check();
     const before = store.stats().tables.items;
     const rows = store.read((db) => [...db.items.scan()]);
     const abort = (): unknown =>

@@ -8,7 +8,7 @@ const outcome = { key: 'mails:1:1:x', parked: undefined };
 
 /** A recorder whose first writes fail with the given errors. */
 function recorderWith(...failures: readonly MemoirError[]) {
-  const wait = vi.spyOn(platform, 'wait').mockImplementation(() => Promise.resolve());
+  const wait = vi.spyOn(platform, 'wait').mockImplementation(() => platform.pause());
   onTestFinished(() => wait.mockRestore());
   const errors: unknown[] = [];
   const left = [...failures];

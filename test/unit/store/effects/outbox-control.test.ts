@@ -90,8 +90,7 @@ describe('the outbox of a durable store', () => {
     await settle();
     const closed = store.close();
     open();
-    const late = new Promise((resolve) => setTimeout(resolve, 2000, 'late'));
-    expect(await Promise.race([closed, late])).toBeUndefined();
+    await expect(closed).resolves.toBeUndefined();
   });
 
   it('is handled once the program has the store that it opens', async () => {

@@ -83,7 +83,7 @@ describe('an effect', () => {
   });
 
   it('repeats a handler that fails, with the same key and growing waits', async () => {
-    const wait = vi.spyOn(platform, 'wait').mockImplementation(() => Promise.resolve());
+    const wait = vi.spyOn(platform, 'wait').mockImplementation(() => platform.pause());
     onTestFinished(() => wait.mockRestore());
     const keys = new Set<string>();
     const store = createWith(
@@ -120,8 +120,7 @@ describe('an effect', () => {
       { retry: { firstMs: 1000 } },
     );
     for (let i = 0; i < 50; i++) openTicket(store, `t${i}`);
-    await settle();
-    expect(ids.size).toBe(50);
+    await expect.poll(() => ids.size).toBe(50);
     const active = () => signals.filter((signal) => signal?.aborted !== true).length;
     expect(active()).toBe(1);
     store.close();

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 
-import { openStore } from '../../../../src/index.js';
+import { MemoirError, openStore } from '../../../../src/index.js';
 import type { BlockStore } from '../../../../src/log/blocks/block-store.js';
 import { sharedLog, type SharedLogOptions } from '../../../../src/log/blocks/shared-log.js';
-import { events, mailsTo, settle, tables, type Handler } from '../../../support/mail-effects.js';
+import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/mail-effects.js';
 import { BlockMedium } from '../../../support/memory-block-store.js';
 
 const errors: unknown[] = [];
@@ -20,19 +20,28 @@ const openOn = async (blocks: BlockStore, handler: Handler, options: Partial<Sha
 type Store = Awaited<ReturnType<typeof openOn>>;
 const openTicket = (store: Store, id: string) => store.transact((tx) => tx.emit('Opened', { id }, { stream: id[0]! }));
 
-/** A connection that stops answering when the process behind it is dead. */
-function mortal(blocks: BlockStore) {
+/** Opens a store like a process that can die: then its connection stops answering, until the test ends. */
+const openMortal = async (blocks: BlockStore, handler: Handler, options: Partial<SharedLogOptions>) => {
+  const ended = gate();
+  const lost = ended.passed.then(() => Promise.reject(new MemoirError('StoreClosed', 'the connection was lost')));
+  lost.catch(() => undefined);
   const state = { isDead: false };
   const connection = new Proxy(blocks, {
     get: (_, name: keyof BlockStore) => {
       const value = blocks[name];
       if (typeof value !== 'function') return value;
       return (...args: never[]) =>
-        state.isDead ? new Promise(() => undefined) : (value as (...given: never[]) => unknown).apply(blocks, args);
+        state.isDead && name !== 'close' ? lost : (value as (...given: never[]) => unknown).apply(blocks, args);
     },
   });
-  return { state, connection };
-}
+  const log = sharedLog(() => Promise.resolve(connection), { name: 'test', ...options });
+  const store = await openStore({ tables, events, effects: [mailsTo(handler)], log, onError: () => undefined });
+  onTestFinished(async () => {
+    ended.open();
+    await store.close();
+  });
+  return { state, store };
+};
 
 describe.each(['one', 'many'] as const)('effects on a log with %s writers', (writers) => {
   it('run in one process, and in another one when that closes', async () => {
@@ -57,10 +66,10 @@ describe.each(['one', 'many'] as const)('effects on a log with %s writers', (wri
 
   it('go on in another process if theirs dies', async () => {
     const medium = new BlockMedium();
-    const { state, connection } = mortal(medium.open());
-    const log = sharedLog(() => Promise.resolve(connection), { name: 'test', takeoverMs: 120, writers });
-    const dying = mailsTo(() => new Promise(() => undefined));
-    const first = await openStore({ tables, events, effects: [dying], log, onError });
+    const handling = gate();
+    const options = { takeoverMs: 120, writers };
+    const { state, store: first } = await openMortal(medium.open(), () => handling.passed, options);
+    onTestFinished(handling.open);
     await first.transact((tx) => tx.emit('Opened', { id: 'a1' }));
     const keys = first.effects.due().map(({ key }) => key);
     const calls: string[] = [];
@@ -83,17 +92,15 @@ describe.each(['one', 'many'] as const)('effects on a log with %s writers', (wri
       await openTicket(store, id);
     };
     for (let round = 0; round < 6; round++) {
-      const { state, connection } = mortal(medium.open());
-      const log = sharedLog(() => Promise.resolve(connection), { name: 'test', takeoverMs: 60, writers });
-      const sending = mailsTo(async (id, { key }) => {
+      const send: Handler = async (id, { key }) => {
         await new Promise((resolve) => setTimeout(resolve, 2));
         if (!state.isDead) received.push({ id, key });
-      });
-      const store = await openStore({ tables, events, effects: [sending], log, onError: () => undefined });
+      };
+      const { state, store } = await openMortal(medium.open(), send, { takeoverMs: 60, writers });
       await expect.poll(() => store.role, { timeout: 5000 }).toBe('writer');
       for (let i = 0; i < 10; i++) await emit(store);
       if (round < 5) state.isDead = true;
-      else await store.effects.idle().then(() => store.close());
+      else await store.effects.idle();
     }
     const first = new Map(received.map(({ id, key }) => [key, id]));
     expect([...first.values()].toSorted()).toEqual(emitted.toSorted());

@@ -259,7 +259,7 @@ describe('a log that several processes share', () => {
     await store.transact((tx) => tx.people.update('p1', { age: 2 }));
     expect(has('ada@example.org')).toBe(true);
     await store.restore(await store.snapshot().toBytes(), { codec: avro });
-    await vi.waitFor(() => expect(has('ada@example.org')).toBe(false));
+    await expect.poll(() => has('ada@example.org')).toBe(false);
     expect(store.now().people.get('p1')).toEqual({ id: 'p1', email: 'gone', age: 2 });
   });
 });

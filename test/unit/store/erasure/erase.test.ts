@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 import { createStore, effects, openReplica, projection, table } from 'memoir';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 const Customer = t.intersection([
   t.strict({ id: t.string, name: t.string, email: t.string, status: t.keyof({ active: null, gone: null }) }),
@@ -259,14 +259,16 @@ describe('a store from which values are erased', () => {
     await store.erase({ table: 'customers', key: 'c1' }, { fields: { email: 'gone@example.org' } });
     store.transact((tx) => tx.customers.update('c2', { phone: '1' }));
     await follower.waitFor(store.head);
-    await vi.waitFor(() => {
+    const leftTexts = () => {
       const rows = [...follower.now().contacts.scan(), ...follower.now().mails.scan()];
       const past = Array.from({ length: follower.head - follower.floor + 1 }, (_, i) => {
         const offset = follower.floor + i;
         return [follower.batch(offset), [...follower.asOf(offset).mails.scan()]];
       });
-      for (const text of [`"${ada}`, `<${ada}`, old]) expect(JSON.stringify([rows, past])).not.toContain(text);
-    });
+      const all = JSON.stringify([rows, past]);
+      return [`"${ada}`, `<${ada}`, old].filter((text) => all.includes(text));
+    };
+    await expect.poll(leftTexts).toEqual([]);
     expect(follower.now().contacts.get('c1')?.address).toBe('<gone@example.org>');
     follower.check();
     follower.close();
@@ -291,10 +293,10 @@ describe('a store from which values are erased', () => {
         tx.customers.put({ id: `c${i % 7}`, name: 'N', email: `mail-${i}@x.org`, status: 'active' }),
       );
     for (let i = 0; i < 100; i++) put(i);
-    await vi.waitFor(() => expect(store.stats().history.checkpoints).toBeGreaterThan(0));
+    await expect.poll(() => store.stats().history.checkpoints).toBeGreaterThan(0);
     await store.erase({ table: 'customers', key: 'c3' }, { fields: { email: 'gone@x.org' } });
     for (let i = 100; i < 200; i++) put(i);
-    await vi.waitFor(() => expect(store.stats().history.checkpoints).toBeGreaterThan(0));
+    await expect.poll(() => store.stats().history.checkpoints).toBeGreaterThan(0);
     for (const offset of [4, 30, 95, 101, 110, 201]) {
       const emails = [...store.asOf(offset).customers.scan()].map(({ id, email }) => [id, email]);
       const newest = (id: number): number => {

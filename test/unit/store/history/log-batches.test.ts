@@ -7,6 +7,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { openStore, readLog, storedDefinitions, table } from '../../../../src/index.js';
 import { fileLog } from '../../../../src/log-file.js';
+import { SimulatedDisk } from '../../../support/simulated-disk.js';
+import { SimulatedHost } from '../../../support/simulated-host.js';
 
 const older = { tasks: table(t.strict({ id: t.string, name: t.string, level: t.string }), { primaryKey: 'id' }) };
 const tables = { tasks: table(t.strict({ id: t.string, title: t.string, level: t.number }), { primaryKey: 'id' }) };
@@ -54,6 +56,27 @@ describe('readLog', () => {
       if (offset === 3) setTimeout(() => stop.abort(), 20);
     }
     expect(offsets).toEqual([1, 2, 3]);
+    await store.close();
+  });
+
+  it('begins with the oldest batch that is left if the writer removes older ones meanwhile', async () => {
+    const log = new SimulatedHost().plan(new SimulatedDisk(), { keep: { batches: 2 } });
+    const store = await openStore({ tables, log });
+    const write = async () => {
+      for (let i = 0; i < 10; i++) await insert(store, `${store.head}`);
+      await store.saveSnapshot();
+    };
+    await write();
+    const follow = async () => {
+      const reader = await log.follow();
+      for (let i = 0; i < 3; i++) await write();
+      return reader;
+    };
+    const offsets: number[] = [];
+    for await (const { offset } of readLog({ tables, log: { ...log, follow } })) offsets.push(offset);
+    const [first = 0] = offsets;
+    expect(first).toBeGreaterThan(10);
+    expect(offsets).toEqual(Array.from({ length: store.head + 1 - first }, (_, i) => first + i));
     await store.close();
   });
 

@@ -30,7 +30,7 @@ describe('the indexes of a store that was opened from a snapshot', () => {
     const catchUp = vi.spyOn(OrderedTree.prototype, 'catchUp');
     await using store = await openStore({ tables, log: fileLog({ dir }) });
     const trees = () => new Set(catchUp.mock.contexts as OrderedTree[]);
-    await vi.waitFor(() => expect([...trees()].map(({ isBehind }) => isBehind)).toEqual([false, false]));
+    await expect.poll(() => [...trees()].map(({ isBehind }) => isBehind)).toEqual([false, false]);
     expect(store.now().tasks.count('byStatus', { prefix: ['open'] })).toBe(ROWS);
   });
 
@@ -67,7 +67,7 @@ describe('the indexes of a store that was opened from a snapshot', () => {
     const dir = await savedFolder();
     const catchUp = vi.spyOn(OrderedTree.prototype, 'catchUp').mockReturnValue(undefined);
     const store = await openStore({ tables, log: fileLog({ dir }) });
-    await vi.waitFor(() => expect(catchUp).toHaveBeenCalled());
+    await expect.poll(() => catchUp.mock.calls.length).toBeGreaterThan(0);
     await store.close();
     const { length } = catchUp.mock.calls;
     await new Promise((resolve) => setTimeout(resolve, 20));

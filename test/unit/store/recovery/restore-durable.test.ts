@@ -183,7 +183,7 @@ describe('a restore of a store with a durable log', () => {
     await pending;
     expect(store.head).toBe(4);
     unblock = medium.blockWrites();
-    await tick();
+    await expect.poll(() => medium.isResetBlocked).toBe(true);
     const [aborted, empty] = [put(store, 'c', 1), store.transact((tx) => tx.items.get('c'))];
     expect(store.with((tx) => tx.items.get('c')).result).toEqual({ id: 'c', n: 1 });
     unblock();

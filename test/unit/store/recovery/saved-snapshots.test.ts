@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 
 import { ByteReader } from '../../../../src/codecs/bytes/byte-reader.js';
 import { containerHead, readHead } from '../../../../src/codecs/bytes/avro-container.js';
@@ -40,7 +40,7 @@ describe('snapshots beside the log', () => {
     const store = await openOn(medium, {}, { snapshotEvery: { batches: 10 }, keep: { batches: 5 } });
     for (let i = 0; i < 5; i++) {
       await fill(store, 10);
-      await vi.waitFor(() => expect(medium.snapshots.has(store.head)).toBe(true));
+      await expect.poll(() => medium.snapshots.has(store.head)).toBe(true);
       await tick();
     }
     await store.close();
@@ -192,7 +192,7 @@ describe('snapshots beside the log', () => {
     };
     const store = await openOn(medium, { log: failing });
     await put(store, 'a');
-    await vi.waitFor(() => expect(errors.splice(0)).toEqual([new RangeError('full')]));
+    await expect.poll(() => errors.splice(0)).toEqual([new RangeError('full')]);
     await expect(store.saveSnapshot()).rejects.toThrow('full');
     expect(store.holders()).toEqual([]);
     await put(store, 'b');

@@ -8,6 +8,8 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
 import { createStore, openStore, table } from '../../../../src/index.js';
 import type { FollowingStore, LogPlan, MemoirError } from '../../../../src/index.js';
+import type { Disk } from '../../../../src/log-file.js';
+import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
 import { fastDisk } from '../../../support/fast-disk.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 
@@ -162,12 +164,21 @@ describe('a read-only store', () => {
     await fill(writer, 4);
     const plan = planOf();
     const gate: { closed?: Promise<void> } = {};
+    let running = 0;
     const held: LogPlan = {
       ...plan,
       async follow() {
         const log = await plan.follow();
         const look = log.look.bind(log);
-        return Object.assign(log, { look: async () => (await gate.closed, await look()) });
+        const watched = async () => {
+          if (gate.closed !== undefined) {
+            await gate.closed;
+            return look();
+          }
+          running++;
+          return look().finally(() => running--);
+        };
+        return Object.assign(log, { look: watched });
       },
     };
     const reader = await openStore({ tables, log: held, readOnly: true });
@@ -176,8 +187,7 @@ describe('a read-only store', () => {
     await fill(writer, 1);
     await expectSameState(reader, writer);
     gate.closed = new Promise((resolve) => (open = resolve));
-    // Waits for a running `look` to end.
-    await new Promise((resolve) => setTimeout(resolve, 150));
+    await expect.poll(() => running).toBe(0);
     for (let i = 0; i < 3; i++) {
       await fill(writer, 20);
       await writer.saveSnapshot();
@@ -189,6 +199,47 @@ describe('a read-only store', () => {
       [5, 'OffsetCompacted'],
     ]);
     await writer.close();
+    await reader.close();
+  });
+
+  it('opens although the writer removes old batches before they are read', async () => {
+    const writer = await write({ segmentBytes: 500 });
+    await fill(writer, 60);
+    await writer.saveSnapshot();
+    await fill(writer, 3);
+    await writer.close();
+    let last: string | undefined;
+    const disk: Disk = {
+      ...nodeDisk,
+      open: (path, how) => {
+        const segments = readdirSync(dir).filter((name) => name.startsWith('log-'));
+        const isRead = path.endsWith(segments[0]!) && last === segments.at(-1);
+        if (isRead) rmSync(path);
+        if (path.includes('/log-')) last = path.slice(dir.length + 1);
+        return nodeDisk.open(path, how);
+      },
+    };
+    const reader: Reader = await openStore({ tables, log: planOf({ host: { disk } }), readOnly: true });
+    expect([reader.head, reader.now().items.get('i0')]).toEqual([63, { id: 'i0', n: 63 }]);
+    expect(reader.floor).toBeGreaterThan(1);
+    await reader.close();
+  });
+
+  it('opens with the whole history if the files did not fit together at first', async () => {
+    const writer = await write({ segmentBytes: 500 });
+    await fill(writer, 20);
+    await writer.close();
+    let attempts = 0;
+    const disk: Disk = {
+      ...nodeDisk,
+      async list(path) {
+        const names = await nodeDisk.list(path);
+        const second = names.filter((name) => name.startsWith('log-')).toSorted()[1];
+        return attempts++ < 3 ? names.filter((name) => name !== second) : names;
+      },
+    };
+    const reader: Reader = await openStore({ tables, log: planOf({ host: { disk } }), readOnly: true });
+    expect([reader.floor, reader.head]).toEqual([1, 20]);
     await reader.close();
   });
 

@@ -58,6 +58,36 @@ describe('a field that the program does not define', () => {
     expect(await rowsNow()).toEqual([{ ...full('a'), ...changed }, full('b'), { ...full('c'), ...changed }, full('d')]);
   });
 
+  it.each<[string, t.Mixed, unknown, t.Mixed, unknown]>([
+    ['more values', t.keyof({ b: null }), 'b', t.keyof({ a: null, b: null }), 'a'],
+    ['fractions', t.Int, 5, t.number, 0.5],
+    ['null', t.string, 'x', t.union([t.string, t.null]), null],
+    ['another field', t.strict({ p: t.string }), { p: 'x' }, t.partial({ p: t.string, q: t.Int }), { q: 1 }],
+  ])('keeps its values if its type was extended by %s', async (_, first, old, second, recent) => {
+    const openWith = (x: t.Mixed) => {
+      const row = t.intersection([Older, t.partial({ x })]);
+      return openStore({ tables: { tasks: table(row, { primaryKey: 'id' }) }, ...options() });
+    };
+    const write = async (id: string, codec: t.Mixed, x: unknown) => {
+      const store = await openWith(codec);
+      await store.transact((tx) => tx.tasks.insert({ id, was: 'low', x }));
+      await store.close();
+    };
+    await write('a', first, old);
+    await write('b', second, recent);
+    const store = await openOlder();
+    await store.transact((tx) => ['a', 'b'].map((id) => tx.tasks.update(id, { was: 'high' })));
+    await store.saveSnapshot();
+    await store.close();
+    const last = await openWith(second);
+    const changed = { was: 'high' };
+    expect([...last.now().tasks.scan()]).toEqual([
+      { id: 'a', ...changed, x: old },
+      { id: 'b', ...changed, x: recent },
+    ]);
+    await last.close();
+  });
+
   it('is absent from rows that the program inserts', async () => {
     await fill();
     const store = await openOlder();

@@ -42,10 +42,12 @@ describe('a store with a log', () => {
     const medium = new MemoryMedium();
     const errors: MemoirError[] = [];
     const store = await open(medium, errors);
-    await store.transact((tx) => tx.locks.insert({ name: 'a', until: Date.now() + 20 }));
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
+    onTestFinished(() => void vi.useRealTimers());
+    await store.transact((tx) => tx.locks.insert({ name: 'a', until: Date.now() + 1000 }));
     medium.fault = 'lost';
     await expect(store.transact((tx) => tx.locks.insert({ name: 'b', until: 9e15 }))).rejects.toThrow();
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await vi.advanceTimersByTimeAsync(5000);
     expect([store.now().locks.size, errors.filter(({ code }) => code === 'LogRefused')]).toEqual([1, []]);
   });
 

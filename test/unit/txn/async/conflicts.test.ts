@@ -5,7 +5,7 @@ import { createStore, table, type AsyncTransactOptions, type StoreOptions } from
 
 const items = table(t.strict({ id: t.string, n: t.Int, code: t.string }), {
   primaryKey: 'id',
-  indexes: { byN: ['n'], byCode: { on: ['code'], unique: true } },
+  indexes: { byN: ['n'], byRoot: { by: ({ n }) => [Math.sqrt(n)] }, byCode: { on: ['code'], unique: true } },
 });
 const tables = { items };
 const events = { Added: t.strict({ n: t.Int }) };
@@ -58,6 +58,11 @@ describe('transactAsync runs its body again if meanwhile', () => {
       (store) => store.transact((tx) => tx.emit('Added', { n: 1 }, { stream: 's' })),
     ],
     ['an index was dropped', (tx) => tx.items.count('byN'), (store) => store.dropIndex('items', 'byN')],
+    [
+      'an index was dropped that has no key for a newer row',
+      (tx) => tx.items.count('byRoot'),
+      (store) => put('x', -1)(store.dropIndex('items', 'byRoot') as never),
+    ],
     ['a table was added', (tx) => tx.items.size, (store) => store.addTable('more', items)],
   ])('%s', async (_, read, write) => {
     // Without the index or with the row in place, the second run may be refused.

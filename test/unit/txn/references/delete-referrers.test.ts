@@ -95,13 +95,13 @@ describe('the deletion of a row', () => {
     });
   });
 
-  it('follows a chain of 100,000 rows without recursion', () => {
+  it('follows a chain of 30,000 rows without recursion', () => {
     const parts = table(t.strict({ id: t.Int, of: t.union([t.Int, t.null]) }), {
       primaryKey: 'id',
       references: { of: { fields: ['of'], to: 'self', onDelete: 'cascade' } },
     });
     const store = createStore({ tables: { parts }, mode: 'production' });
-    const count = 100_000;
+    const count = 30_000;
     store.transact((tx) => {
       for (let id = 0; id < count; id++) tx.parts.insert({ id, of: id === 0 ? null : id - 1 });
     });

@@ -2,6 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { bytes, createStore, date, table } from '../../../../src/index.js';
+import { errorOf } from '../../../support/thrown-errors.js';
 
 describe.each(['development', 'production'] as const)('a row passed to a statement in %s mode', (mode) => {
   const Item = t.strict({
@@ -122,4 +123,30 @@ describe('a row returned by the store', () => {
       store.check();
     },
   );
+});
+
+describe.each(['development', 'production'] as const)('cyclic data in %s mode', (mode) => {
+  interface Tree {
+    readonly children: readonly Tree[];
+  }
+  const Tree: t.Type<Tree> = t.recursion('Tree', () => t.strict({ children: t.readonlyArray(Tree) }));
+  const children: Tree[] = [];
+  const cyclic: Tree = { children };
+  children.push(cyclic);
+
+  it('are refused like other invalid data, also in a union, whose codec overflows the stack', () => {
+    const trees = table(t.strict({ id: t.string, tree: t.union([Tree, t.null]) }), { primaryKey: 'id' });
+    const Planted = t.strict({ tree: t.union([Tree, t.null]) });
+    const store = createStore({ tables: { trees }, events: { Planted }, mode });
+    const { result } = store.transact((tx) => {
+      tx.trees.insert({ id: 'b', tree: null });
+      return [
+        errorOf(() => tx.trees.insert({ id: 'a', tree: cyclic })).code,
+        errorOf(() => tx.trees.update('b', { tree: cyclic })).code,
+        errorOf(() => tx.emit('Planted', { tree: cyclic })).code,
+      ];
+    });
+    expect(result).toEqual(['RowInvalid', 'RowInvalid', 'EventInvalid']);
+    expect([...store.now().trees.scan()]).toEqual([{ id: 'b', tree: null }]);
+  });
 });

@@ -3,7 +3,8 @@ import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-ar
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
 import type { RangeBound } from '../../../../../src/codecs/keys/key-range.js';
 import type { EntryPosition } from '../../../../../src/projections/indexes/tree/leaf-storage.js';
-import { OrderedTree, type EntryKeyReader } from '../../../../../src/projections/indexes/tree/ordered-tree.js';
+import type { EntryKeyReader } from '../../../../../src/projections/indexes/tree/entry-key-reader.js';
+import { OrderedTree } from '../../../../../src/projections/indexes/tree/ordered-tree.js';
 import {
   boundNear,
   KEY_GENERATORS,
@@ -216,7 +217,7 @@ class OrderedTreeTest implements ModelTest {
         this.#tree.next(position);
         at++;
       } else {
-        assertSame(this.#tree.previous(position), at > 0, 'previous');
+        assertSame(this.#tree.leaves.previous(position), at > 0, 'previous');
         if (at === 0) return;
         at--;
       }
@@ -231,7 +232,7 @@ class OrderedTreeTest implements ModelTest {
     for (let left = this.#random.below(6); left > 0; left--) {
       const room = this.#random.bool(0.5) ? this.#random.below(8) : this.#random.below(400);
       const refs = new Int32Array(room + 1).fill(-7);
-      const taken = this.#tree.take(from, to, refs, room);
+      const taken = this.#tree.leaves.take(from, to, refs, room);
       assertSameList(refs.subarray(0, taken), this.#refs(at, Math.min(at + room, Math.max(last, at))), 'take');
       assertSame(refs[room], -7, 'the element after the last');
       at += taken;

@@ -6,8 +6,8 @@ import { KEY_GENERATORS, mixedKeys, type KeyGenerator } from '../../../../suppor
 import { assertSameList, testAgainstModel, type ModelTest } from '../../../../support/model-test.js';
 import type { TestRandom } from '../../../../support/test-random.js';
 
-/** Short lists use insertion sort, longer ones radix sort with narrow or wide digits. */
-const LENGTHS = [2, 23, 24, 25, 100, 900, 900, 4_095, 4_096, 6_000];
+/** Up to 32 entries are sorted by insertion, more by radix, with digits that grow until there are 2,048. */
+const LENGTHS = [2, 7, 8, 32, 33, 100, 900, 900, 2_047, 2_048, 6_000];
 
 /** Compares the sort with `Array.sort`. Each operation adds one entry to the next list. */
 class SortEntriesTest implements ModelTest {

@@ -1,10 +1,23 @@
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { fileLog } from '../../../../../src/log-file.js';
+import type { Disk } from '../../../../../src/log/file/host/disk.js';
 import { nodeDisk } from '../../../../../src/log/file/host/node-disk.js';
 import type { ByteLog, Entry, LogChange } from '../../../../../src/log/byte-log.js';
 import { bodiesAfter, bodyOf, collect, schemaOf } from '../../../../support/byte-log-contract.js';
@@ -203,6 +216,45 @@ describe('a follower of a log', () => {
     await next.look();
     expect(next).toMatchObject({ head: 71, erasure: 31 });
     await next.close();
+    await log.close();
+  });
+
+  it('opens once the files that are being replaced fit together', async () => {
+    const log = await plan().open();
+    await appendEach(log, 30);
+    await log.close();
+    const replacement = join(dir, `replace-${'1'.repeat(32)}`);
+    const newest = join(
+      dir,
+      readdirSync(dir).findLast((name) => name.startsWith('log-'))!,
+    );
+    mkdirSync(replacement);
+    renameSync(newest, join(replacement, 'new'));
+    const following = plan().follow();
+    await setTimeout(20);
+    renameSync(join(replacement, 'new'), newest);
+    rmdirSync(replacement);
+    const follower = await following;
+    expect(follower.head).toBe(30);
+    await follower.close();
+  });
+
+  it('reads the new files if all are replaced while it opens', async () => {
+    const log = await plan().open();
+    await appendEach(log, 60);
+    const [, second] = readdirSync(dir).filter((name) => name.startsWith('log-'));
+    let erasures = 0;
+    const disk: Disk = {
+      ...nodeDisk,
+      async open(path, how) {
+        if (path.endsWith(second!) && erasures++ < 2) await erase(log, [3, 40]);
+        return await nodeDisk.open(path, how);
+      },
+    };
+    const follower = await fileLog({ dir, host: { disk } }).follow();
+    expect(follower).toMatchObject({ floor: 1, head: 62, erasure: 62 });
+    expect(await textsOf(follower.read(1))).toHaveLength(62);
+    await follower.close();
     await log.close();
   });
 

@@ -13,7 +13,7 @@ describe('entries removed from an index', () => {
     for (let n = 0; n <= 20_000; n++) store.transact((tx) => tx.items.put({ id: `i${n % 100}`, n }));
     expect(catchUp).not.toHaveBeenCalled();
     const history = () => catchUp.mock.contexts.at(-1) as IndexHistory<unknown> | undefined;
-    await vi.waitFor(() => expect(history()?.isBehind).toBe(false));
+    await expect.poll(() => history()?.isBehind).toBe(false);
     catchUp.mockRestore();
     for (const offset of [1000, 10_000, 20_000]) {
       const rows = [...store.asOf(offset).items.scan('byN', { limit: 2 })];

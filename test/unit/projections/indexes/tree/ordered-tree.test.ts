@@ -5,7 +5,8 @@ import { createStore, table } from '../../../../../src/index.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
 import { OrderedTree } from '../../../../../src/projections/indexes/tree/ordered-tree.js';
 
-const tables = { items: table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } }) };
+const Item = t.strict({ id: t.string, n: t.number });
+const tables = { items: table(Item, { primaryKey: 'id', indexes: { byN: ['n'] } }) };
 
 describe('new entries of an index', () => {
   it('are sorted in idle time if many transactions have added them', async () => {
@@ -18,12 +19,57 @@ describe('new entries of an index', () => {
     insert(0, 17_000);
     for (let n = 17_000; n < 20_000; n += 100) insert(n, n + 100);
     expect(catchUp).not.toHaveBeenCalled();
-    await vi.waitFor(() => expect(catchUp.mock.contexts.length).toBeGreaterThan(1));
-    expect(catchUp.mock.contexts.map((tree) => (tree as OrderedTree).isBehind)).not.toContain(true);
+    const behind = () => Array.from(new Set(catchUp.mock.contexts as OrderedTree[]), ({ isBehind }) => isBehind);
+    await expect.poll(behind).toEqual([false, false]);
     catchUp.mockRestore();
     expect([...store.now().items.scan('byN')].map(({ n }) => n)).toEqual(Array.from({ length: 20_000 }, (_, n) => n));
     store.check();
   });
+
+  it.each(['commits', 'rolls back', 'reads the index halfway'])(
+    'are complete after a large transaction that %s',
+    (how) => {
+      const items = table(Item, {
+        primaryKey: 'id',
+        indexes: {
+          byN: ['n'],
+          byText: { by: ({ id }) => [`text ${id}`], unique: true },
+          odd: { on: ['n'], where: ({ n }) => n % 2 === 1 },
+        },
+      });
+      const store = createStore({ tables: { items }, mode: 'production' });
+      const expected = new Map<string, number>();
+      store.transact((tx) => {
+        for (let n = 0; n < 300; n++) tx.items.insert({ id: `old${n}`, n: (n * 7919) % 5000 });
+      });
+      for (const { id, n } of store.now().items.scan()) expected.set(id, n);
+      const before = store.asOf(store.head);
+      const change = () =>
+        store.transact((tx) => {
+          const own = new Map(expected);
+          for (let n = 0; n < 12_000; n++) {
+            own.set(tx.items.insert({ id: `i${(n * 7919) % 12_007}`, n: n % 5000 }).id, n % 5000);
+            if (how === 'reads the index halfway' && n === 7000) expect(tx.items.first('byN')?.n).toBe(0);
+            if (n % 5 === 0) own.set(tx.items.update(`old${n % 300}`, { n }).id, n);
+            if (n % 7 !== 0) continue;
+            const id = `i${(n * 7919) % 12_007}`;
+            tx.items.delete(id);
+            own.delete(id);
+          }
+          if (how === 'rolls back') throw new Error('no');
+          expected.clear();
+          for (const [id, n] of own) expected.set(id, n);
+        });
+      if (how === 'rolls back') expect(change).toThrow('no');
+      else change();
+      const idsByN = [...expected].sort(([a, x], [b, y]) => x - y || (a < b ? -1 : 1)).map(([id]) => id);
+      expect([...store.now().items.scan('byN')].map(({ id }) => id)).toEqual(idsByN);
+      expect([...store.now().items.scan()].map(({ id }) => id)).toEqual([...expected.keys()].sort());
+      expect([...before.items.scan('byN')]).toHaveLength(300);
+      before.close();
+      store.check();
+    },
+  );
 
   it('stay unsorted after a transaction that leaves little of the stack', () => {
     const store = createStore({ tables, mode: 'production' });
@@ -60,10 +106,12 @@ describe('a run of entries', () => {
       encodePrefix: (ref, skip, into) => encodePrefix(keys[ref]!, false, 0, into, skip),
     });
     for (let ref = 0; ref < 10_000; ref++) tree.insert(ref, 1);
-    tree.flush(1);
+    expect(Array.from(tree.entries())).toHaveLength(10_000);
     read = 0;
     for (let ref = 10_000; ref < 10_100; ref++) tree.insert(ref, 2);
     tree.flush(1);
+    // The leaves are sorted when they are read.
+    expect(Array.from(tree.entries())).toHaveLength(10_100);
     expect(read / 100).toBeLessThan(50);
     tree.check();
   });

@@ -1,0 +1,29 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import { rowSizer } from '../../codecs/values/row-sizer.js';
+
+/** The size of a table's rows, in bytes as `sizeOf` counts them. */
+export class RowSize {
+  /** The size of one row. */
+  readonly of: (row: Row) => number;
+  /** That of all rows, if a limit needs it. Includes the running transaction. */
+  current = 0;
+  /** The same before the running transaction. */
+  committed = 0;
+  readonly #isMeasured: boolean;
+
+  constructor({ shape, isMeasured = false }: TableDefinition) {
+    this.of = rowSizer(shape);
+    this.#isMeasured = isMeasured;
+  }
+
+  replace(before: Row | undefined, after: Row | undefined): void {
+    if (!this.#isMeasured) return;
+    if (before !== undefined) this.current -= this.of(before);
+    if (after !== undefined) this.current += this.of(after);
+  }
+
+  endTransaction(): void {
+    this.committed = this.current;
+  }
+}

@@ -1,0 +1,11 @@
+import type { AnyBatch } from '../../log/batch.js';
+
+/** What a log that several processes write needs. The queue continues after a failed append. */
+export interface LogSharing {
+  /** Called before each append. Resolves when it is this process's turn. */
+  readonly turn: () => Promise<void>;
+  /** Reverts batches that will not be in the log, oldest first. */
+  readonly revert: (batches: readonly AnyBatch[]) => void;
+  /** The time after which callers no longer wait for an append, in ms. */
+  readonly timeoutMs: number;
+}

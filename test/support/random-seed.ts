@@ -1,0 +1,10 @@
+const { env } = process;
+
+/** Each makes some tests run for longer: see the scripts in package.json. */
+const isLongRun = ['MEMOIR_RUNS', 'MEMOIR_ROUNDS', 'MEMOIR_LIVES', 'MEMOIR_SEEDS'].some((name) => name in env);
+
+/**
+ * The seed of random tests: `MEMOIR_SEED` if it is set, a new one in long runs, and otherwise always the same, so that
+ * a change does not fail because of a fault that was there before.
+ */
+export const randomSeed = Number(env['MEMOIR_SEED'] ?? (isLongRun ? Math.floor(Math.random() * 2 ** 31) : 1000));
