@@ -23,7 +23,9 @@ interface DurableOrder extends Order {
   readonly suffix: number;
 }
 
-/** Rows in the warm-up store. */
+/** How long a warm-up with commits takes, in ms. */
+const WARM_MS = 1500;
+/** The rows of a warm-up without commits. */
 const WARM = 10_000;
 /** Keeps the warm-up stores reachable: V8 discards compiled code when the last object of a class is collected. */
 const warmedUp: unknown[] = [];
@@ -54,11 +56,14 @@ async function verify(peer: string, dir: string, rows: number): Promise<void> {
 
 async function commits({ peer, fsync, writers, seconds, rows }: DurableOrder): Promise<Measured> {
   const kind = kindOf(peer);
-  const first = await kind.open(fresh(), 'never');
-  await commit(first, rowsFrom(0, Math.min(WARM, rows)), writers);
-  await first.close();
-  warmedUp.push(first);
   const all = rowsFrom(0, rows);
+  // Twice, since V8 compiles some functions again when a program opens its second store.
+  for (const sync of ['never', fsync] as const) {
+    const warm = await kind.open(fresh(), sync);
+    await commit(warm, all, writers, WARM_MS);
+    await warm.close();
+    warmedUp.push(warm);
+  }
   const dir = fresh();
   const store = await kind.open(dir, fsync);
   collect();

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg, totalmem } from 'node:os';
 import { join } from 'node:path';
 
@@ -40,10 +40,32 @@ export interface RunResults extends Origin {
   readonly samples: readonly Sample[];
 }
 
-/** Builds memoir and the benchmarks with tsc, to measure the published code. */
+/** What the build reads. */
+const SOURCES = ['src', 'cli', 'bench', 'scripts', 'package.json', 'tsconfig.json', 'tsconfig.build.json'];
+const NOT_READ = /(?:^|\/)(?:dist|node_modules|results|test)$/;
+/** Written after each build. */
+const STAMP = join(BENCH, 'dist/built');
+
+/** The time of the last change in a folder or of a file, in ms since 1970. */
+function changedAt(path: string): number {
+  const found = statSync(path);
+  if (!found.isDirectory()) return found.mtimeMs;
+  const within = readdirSync(path).filter((name) => !NOT_READ.test(name));
+  return Math.max(found.mtimeMs, ...within.map((name) => changedAt(join(path, name))));
+}
+
+function isBuilt(): boolean {
+  if (!existsSync(STAMP) || !existsSync(join(ROOT, 'dist/index.js'))) return false;
+  const builtAt = statSync(STAMP).mtimeMs;
+  return SOURCES.every((name) => changedAt(join(ROOT, name)) < builtAt);
+}
+
+/** Builds memoir and the benchmarks with tsc, to measure the published code. Does nothing if they have not changed. */
 export function build(): void {
+  if (isBuilt()) return;
   execFileSync('npm', ['run', '-s', 'build'], { cwd: ROOT, stdio: ['ignore', 2, 2] });
   execFileSync('npx', ['tsc', '-p', join(BENCH, 'tsconfig.emit.json')], { cwd: ROOT, stdio: ['ignore', 2, 2] });
+  writeFileSync(STAMP, '');
 }
 
 /** Timeout of a process, in ms. */

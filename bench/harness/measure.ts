@@ -4,10 +4,15 @@ export interface Measured {
   readonly series?: Readonly<Record<string, readonly number[]>>;
 }
 
-/** Runs a full garbage collection. The process needs `--expose-gc`. */
+/** How long V8 frees memory in other threads after a collection, in ms. In Go, `runtime.GC` waits for that. */
+const SWEEP_MS = 50;
+const sleeper = new Int32Array(new SharedArrayBuffer(4));
+
+/** Runs a full garbage collection to its end. The process needs `--expose-gc`. */
 export function collect(): void {
   globalThis.gc!();
   globalThis.gc!();
+  Atomics.wait(sleeper, 0, 0, SWEEP_MS);
 }
 
 /** Collects young objects, so that the next measurement does not include garbage of the previous one. */

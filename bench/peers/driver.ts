@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
+import { bytesInUse, collect } from '../harness/measure.js';
 import { kindOf } from './kinds.js';
 import type { Peer, PeerKind } from './peer.js';
 import { readRows, type Row } from './rows.js';
@@ -18,17 +19,7 @@ export interface Order {
   readonly memory: boolean;
 }
 
-const gauge: Gauge = {
-  heap() {
-    gauge.collect();
-    const { heapUsed, external } = process.memoryUsage();
-    return heapUsed + external;
-  },
-  collect() {
-    globalThis.gc!();
-    globalThis.gc!();
-  },
-};
+const gauge: Gauge = { heap: bytesInUse, collect };
 
 /**
  * Collects all garbage. It takes several turns: dereferenced WeakRefs live until the end of a turn, finalizers run
@@ -37,14 +28,14 @@ const gauge: Gauge = {
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 5; turn++) {
     await setImmediate();
-    gauge.collect();
+    collect();
   }
 }
 
 /** Range scans in the warm-up. The start of a scan runs once per 100 rows, so it needs many scans to be compiled. */
 const WARM_RANGES = 5000;
 
-const withoutMemory: Gauge = { heap: () => 0, collect: () => globalThis.gc!() };
+const withoutMemory: Gauge = { heap: () => 0, collect };
 
 /** Keeps the warm-up stores reachable: V8 discards compiled code when the last object of a class is collected. */
 const warmedUp: Peer[] = [];

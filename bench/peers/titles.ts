@@ -3,6 +3,7 @@ import type { Workload } from './workload.js';
 /** The workloads, as described in the report. */
 export const TITLES: Record<Workload, string> = {
   W1: 'load, 1 transaction',
+  W1read: 'the same, then read by every index',
   W5hit: 'get by id, existing',
   W5miss: 'get by id, missing',
   W6: 'find by compound key',

@@ -1,10 +1,10 @@
-import type { Held, Peer, Update } from './peer.js';
+import type { Held, Peer, Reader, Update } from './peer.js';
 import { randomFrom } from './random.js';
 import { NAMESPACES, PRIORITIES, STATUSES, type Row } from './rows.js';
 
 /** All workloads in the order of execution. The Go program has the same list. */
 export const WORKLOADS = [
-  ...['W1', 'W5hit', 'W5miss', 'W6', 'W7', 'W8', 'W9', 'W9s', 'W2', 'W3', 'W4a', 'W4b'],
+  ...['W1', 'W1read', 'W5hit', 'W5miss', 'W6', 'W7', 'W8', 'W9', 'W9s', 'W2', 'W3', 'W4a', 'W4b'],
   ...['W11ref', 'W11', 'W11read', 'W10a', 'W10b', 'W12', 'W12restore', 'W12json', 'W12jsonRestore'],
 ] as const;
 export type Workload = (typeof WORKLOADS)[number];
@@ -92,15 +92,18 @@ export class Run {
     this.#gauge.collect();
     const begin = process.hrtime.bigint();
     body();
-    this.measured.ns[name] = Number(process.hrtime.bigint() - begin) / operations;
+    this.#record(name, operations, begin);
   }
 
   async #timeSlices(name: Workload, operations: number, body: () => Promise<unknown>): Promise<void> {
     this.#gauge.collect();
     const begin = process.hrtime.bigint();
     await body();
-    const took = Number(process.hrtime.bigint() - begin);
-    if (this.#wants(name)) this.measured.ns[name] = took / operations;
+    this.#record(name, operations, begin);
+  }
+
+  #record(name: Workload, operations: number, begin: bigint): void {
+    if (this.#wants(name)) this.measured.ns[name] = Number(process.hrtime.bigint() - begin) / operations;
   }
 
   /** Times reads, if they were requested, and stores their checksum. */
@@ -110,7 +113,13 @@ export class Run {
 
   #load(): void {
     const before = this.#gauge.heap();
-    this.#time('W1', this.#base.length, () => this.#peer.load(this.#base));
+    this.#gauge.collect();
+    const begin = process.hrtime.bigint();
+    this.#peer.load(this.#base);
+    this.#record('W1', this.#base.length, begin);
+    // A store may build its indexes only when they are read.
+    this.measured.checks['W1read'] = this.#peer.read(sumByEveryIndex);
+    this.#record('W1read', this.#base.length, begin);
     if (this.#wants('W1')) this.measured.bytes['row'] = (this.#gauge.heap() - before) / this.#base.length;
   }
 
@@ -170,11 +179,9 @@ export class Run {
         for (let i = 0; i < times; i++) all += sum();
         return all / times;
       });
-    const sumOver = (keys: readonly string[], sum: (key: string) => number) =>
-      keys.reduce((total, key) => total + sum(key), 0);
     repeatedly('W8', () => this.#peer.read((reader) => reader.scanById().hash));
-    repeatedly('W9', () => this.#peer.read((reader) => sumOver(NAMESPACES, (key) => reader.sumOfNamespace(key))));
-    repeatedly('W9s', () => this.#peer.read((reader) => sumOver(STATUSES, (key) => reader.sumOfStatus(key))));
+    repeatedly('W9', () => this.#peer.read(sumOfNamespaces));
+    repeatedly('W9s', () => this.#peer.read(sumOfStatuses));
   }
 
   #insertAndUpdate(): void {
@@ -261,6 +268,18 @@ export class Run {
     if (again.hash !== hash || again.count !== count)
       throw new Error('the restored store has other rows than the original');
   }
+}
+
+function sumByEveryIndex(reader: Reader): number {
+  return reader.sumFrom(0, 1) + reader.scanById().count + sumOfNamespaces(reader) + sumOfStatuses(reader);
+}
+
+function sumOfNamespaces(reader: Reader): number {
+  return NAMESPACES.reduce((sum, key) => sum + reader.sumOfNamespace(key), 0);
+}
+
+function sumOfStatuses(reader: Reader): number {
+  return STATUSES.reduce((sum, key) => sum + reader.sumOfStatus(key), 0);
 }
 
 /** Range scans of a complete run. */

@@ -3,7 +3,7 @@ import { CallTimer, figuresOf } from '../harness/pauses.js';
 import { randomFrom } from '../peers/random.js';
 import { PRIORITIES } from '../peers/rows.js';
 import { idOf, rowOf } from './rows.js';
-import { fingerprint, insertAll, tasksStore, watched, type TaskStore } from './tasks.js';
+import { fingerprint, insertAll, insertOnly, tasksStore, watched, type TaskStore } from './tasks.js';
 
 /** Times loading rows in one or many transactions, with subscribers, and checks the result. */
 export async function load({ rows, size }: { readonly rows: number; readonly size: number }): Promise<Measured> {
@@ -11,7 +11,7 @@ export async function load({ rows, size }: { readonly rows: number; readonly siz
   const verify = watched(store);
   const timer = new CallTimer();
   let took = 0;
-  if (size === rows) timer.call(() => (took = insertAll(store, 0, rows)));
+  if (size === rows) timer.call(() => (took = insertOnly(store, 0, rows)));
   else took = insertInGroups(store, rows, size, timer);
   const peak = peakResident();
   const times = figuresOf('transact', await timer.take());

@@ -79,6 +79,15 @@ const CHUNK = 10_000;
 
 /** Inserts rows in one transaction. Returns its duration in ms, without the time to create the rows. */
 export function insertAll(store: TaskStore, from: number, to: number): number {
+  const took = insertOnly(store, from, to);
+  // The store sorts the entries of an index when it is first read. Later measurements must not include that.
+  const secondary = ADDED.filter((name) => name in store.stats().tables.tasks.indexes) as (keyof typeof INDEXES)[];
+  store.read(({ tasks }) => [tasks.first(), ...secondary.map((name) => tasks.first(name))]);
+  return took;
+}
+
+/** As `insertAll`, but leaves the entries of the indexes unsorted. */
+export function insertOnly(store: TaskStore, from: number, to: number): number {
   const whole = new Stopwatch().start();
   const watch = new Stopwatch();
   let making = 0;

@@ -13,6 +13,8 @@ export interface Group {
   readonly title: string;
   /** The most rounds. There are fewer if time is short. */
   readonly rounds: number;
+  /** How long the fewest rounds take on the machine of docs/performance.md, in s. Earlier groups leave this time. */
+  readonly seconds: number;
   /** Prepares a store that all rounds use. */
   readonly prepare?: (peer: string) => void;
   /** Measures a store in a process of its own. */
@@ -32,35 +34,37 @@ export interface Sizes {
   readonly smoke: boolean;
 }
 
-export const SIZES: Sizes = { few: 100_000, many: 1_000_000, reopened: 1_000_000, seconds: 0.5, smoke: false };
+export const SIZES: Sizes = { few: 100_000, many: 1_000_000, reopened: 1_000_000, seconds: 1, smoke: false };
 export const SMOKE: Sizes = { few: 1000, many: 1000, reopened: 2000, seconds: 0.01, smoke: true };
 
 const ROUNDS = 9;
 
-/** All groups in the order of execution. The last one has the longest rounds, and gets the time that is left. */
+/** All groups in the order of execution. The last one has the longest rounds. */
 export function groupsOf(sizes: Sizes): Readonly<Record<GroupName, Group>> {
   return {
-    few: inMemory(sizes.few),
-    single: commits(1, sizes),
-    concurrent: commits(64, sizes),
+    few: inMemory(sizes.few, 50),
+    single: commits(1, 45, sizes),
+    concurrent: commits(64, 75, sizes),
     reopening: reopening(sizes),
     live: {
       title: 'live queries',
       rounds: ROUNDS,
+      seconds: 10,
       measure: () => ({ ms: launch('live', casesOf(sizes.smoke).affected).figures['ns']! / 1e6 }),
     },
-    many: inMemory(sizes.many),
+    many: inMemory(sizes.many, 290),
   };
 }
 
 /** Rows per workload that writes, as in `bench:peers`. */
 const CAP = 20_000;
 
-function inMemory(rows: number): Group {
+function inMemory(rows: number, seconds: number): Group {
   const agree = agreement();
   return {
     title: `${rows.toLocaleString('en')} rows in memory`,
     rounds: ROUNDS,
+    seconds,
     measure(peer, only) {
       const order = { peer, memoir: MEMOIR, rows, cap: CAP, only, data: rowsFile(rows), memory: false };
       const { ns, checks } = measure(order);
@@ -70,12 +74,13 @@ function inMemory(rows: number): Group {
   };
 }
 
-function commits(writers: number, { seconds }: Sizes): Group {
-  const rows = Math.ceil(seconds * 200_000); // more than memoir commits in this time
-  const base = { part: 'commits', fsync: 'always', writers, seconds, rows, suffix: 0, heap: 2048 };
+function commits(writers: number, seconds: number, sizes: Sizes): Group {
+  const rows = Math.ceil(sizes.seconds * 200_000); // more than memoir commits in this time
+  const base = { part: 'commits', fsync: 'always', writers, seconds: sizes.seconds, rows, suffix: 0, heap: 2048 };
   return {
     title: `commits, ${writers} in flight`,
     rounds: ROUNDS,
+    seconds,
     measure(peer) {
       useThreads(writers);
       return launch('durable', { ...base, peer }).figures;
@@ -89,6 +94,7 @@ function reopening({ reopened: rows }: Sizes): Group {
   return {
     title: `opening ${rows.toLocaleString('en')} rows`,
     rounds: 5,
+    seconds: 60,
     prepare: (peer) => void launch('summary', { part: 'fill', peer, rows, heap }),
     measure(peer) {
       const { ms, ...content } = launch('summary', { part: 'open', peer, rows, heap }).figures;

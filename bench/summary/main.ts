@@ -35,15 +35,21 @@ function hintsFor(missing: ReadonlySet<string>): readonly string[] {
   return [...hint(missing.has(GO) ? [GO] : [], INSTALL_GO), ...hint(packages, installCommand(packages))];
 }
 
-/** The time after which no round begins that would end later, in ms since the start of the program. */
-const END = 9.5 * 60_000;
+/** The time for all rounds, in s since the start of the program. */
+const END = 9.5 * 60;
 
 /**
  * Runs each store once per round. The order rotates, so that none is always first or last.
  *
+ * @param end the time after which no round begins that would end later, in s since the start of the program
  * @param rounds the exact number of rounds; by default, it depends on the time that is left
  */
-function measured({ title, prepare, measure, ...group }: Group, lines: readonly Line[], rounds?: number): Samples {
+function measured(
+  { title, prepare, measure, ...group }: Group,
+  lines: readonly Line[],
+  end: number,
+  rounds?: number,
+): Samples {
   const peers = [...new Set(lines.flatMap(({ by = 'memoir', than = by }) => [by, than]))];
   const times = [...new Set(lines.map(({ time }) => time))];
   const samples: Record<string, Times[]> = Object.fromEntries(peers.map((peer) => [peer, []]));
@@ -51,7 +57,7 @@ function measured({ title, prepare, measure, ...group }: Group, lines: readonly 
   const most = rounds ?? group.rounds;
   const least = rounds ?? ROUNDS_MIN;
   let took = 0;
-  for (let round = 0; round < most && (round < least || performance.now() + took < END); round++) {
+  for (let round = 0; round < most && (round < least || performance.now() + took < 1000 * end); round++) {
     const begin = performance.now();
     for (let k = 0; k < peers.length; k++) {
       const peer = peers[(round + k) % peers.length]!;
@@ -90,11 +96,14 @@ function main(): void {
   });
   const samples: Partial<Record<GroupName, Samples>> = {};
   inFolder(resolve(values.dir ?? join(ROOT, 'bench/results')), () => {
-    for (const [name, group] of Object.entries(groupsOf(sizes)) as [GroupName, Group][]) {
-      const own = runnable.filter((line) => line.group === name);
-      if (own.length === 0) continue;
+    const groups = (Object.entries(groupsOf(sizes)) as [GroupName, Group][])
+      .map(([name, group]) => ({ name, group, own: runnable.filter((line) => line.group === name) }))
+      .filter(({ own }) => own.length > 0);
+    let end = END - groups.reduce((sum, { group }) => sum + group.seconds, 0);
+    for (const { name, group, own } of groups) {
+      end += group.seconds;
       try {
-        samples[name] = measured(group, own, rounds);
+        samples[name] = measured(group, own, end, rounds);
       } catch (error) {
         console.error(`${group.title}: ${error instanceof Error ? error.message : String(error)}`);
         process.exitCode = 1;

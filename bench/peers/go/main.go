@@ -17,7 +17,7 @@ import (
 var statuses = []string{"pending", "running", "blocked", "success", "failed", "aborted"}
 
 var workloads = []string{
-	"W1", "W5hit", "W5miss", "W6", "W7", "W8", "W9", "W9s", "W2", "W3", "W4a", "W4b",
+	"W1", "W1read", "W5hit", "W5miss", "W6", "W7", "W8", "W9", "W9s", "W2", "W3", "W4a", "W4b",
 	"W11ref", "W11", "W11read", "W10a", "W10b", "W12", "W12restore", "W12json", "W12jsonRestore",
 }
 
@@ -70,7 +70,13 @@ func (r *Run) time(name string, operations int, body func()) {
 	runtime.GC()
 	begin := time.Now()
 	body()
-	r.measured.NS[name] = float64(time.Since(begin).Nanoseconds()) / float64(operations)
+	r.record(name, operations, begin)
+}
+
+func (r *Run) record(name string, operations int, begin time.Time) {
+	if r.wants(name) {
+		r.measured.NS[name] = float64(time.Since(begin).Nanoseconds()) / float64(operations)
+	}
 }
 
 func (r *Run) heap() float64 {
@@ -120,7 +126,12 @@ func (r *Run) delete(rows []*Row) {
 
 func (r *Run) load() {
 	before := r.heap()
-	r.time("W1", len(r.base), func() { r.insert(r.base) })
+	runtime.GC()
+	begin := time.Now()
+	r.insert(r.base)
+	r.record("W1", len(r.base), begin)
+	r.measured.Checks["W1read"] = r.sumByEveryIndex()
+	r.record("W1read", len(r.base), begin)
 	if r.wants("W1") {
 		r.measured.Bytes["row"] = (r.heap() - before) / float64(len(r.base))
 	}
@@ -205,6 +216,37 @@ func sum(rows memdb.ResultIterator, err error) (sum int64) {
 	return sum
 }
 
+func (r *Run) sumOfNamespace(tx *memdb.Txn, i int) int64 {
+	args := []interface{}{fmt.Sprintf("ns-%03d", i)}
+	if r.std {
+		args = append(args, "") // a prefix of its compound index needs all parts
+	}
+	return sum(tx.Get("tasks", "name_prefix", args...))
+}
+
+func (r *Run) sumByEveryIndex() int64 {
+	tx := r.db.Txn(false)
+	rows, err := tx.LowerBound("tasks", "priority", 0)
+	must(err)
+	first := int64(rows.Next().(*Row).Priority)
+	_, count := r.scanByID()
+	return first + count + r.sumOfNamespaces(tx) + r.sumOfStatuses(tx)
+}
+
+func (r *Run) sumOfNamespaces(tx *memdb.Txn) (all int64) {
+	for i := 0; i < 50; i++ {
+		all += r.sumOfNamespace(tx, i)
+	}
+	return all
+}
+
+func (r *Run) sumOfStatuses(tx *memdb.Txn) (all int64) {
+	for _, status := range statuses {
+		all += sum(tx.Get("tasks", "status", status))
+	}
+	return all
+}
+
 func (r *Run) scans() {
 	times := 1
 	if len(r.base) <= 100000 {
@@ -220,22 +262,8 @@ func (r *Run) scans() {
 		})
 	}
 	repeatedly("W8", func(*memdb.Txn) int64 { hash, _ := r.scanByID(); return int64(hash) })
-	repeatedly("W9", func(tx *memdb.Txn) (all int64) {
-		for i := 0; i < 50; i++ {
-			args := []interface{}{fmt.Sprintf("ns-%03d", i)}
-			if r.std {
-				args = append(args, "") // a prefix of its compound index needs all parts
-			}
-			all += sum(tx.Get("tasks", "name_prefix", args...))
-		}
-		return all
-	})
-	repeatedly("W9s", func(tx *memdb.Txn) (all int64) {
-		for _, status := range statuses {
-			all += sum(tx.Get("tasks", "status", status))
-		}
-		return all
-	})
+	repeatedly("W9", r.sumOfNamespaces)
+	repeatedly("W9s", r.sumOfStatuses)
 }
 
 // Calls write with the bounds of each group.
