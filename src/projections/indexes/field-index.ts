@@ -8,6 +8,7 @@ import { orderByValues, type RefList } from './tree/order-by-values.js';
 import { UniqueKeyMap, type KeyMatcher } from './unique-key-map.js';
 import { IndexHistory } from './history/index-history.js';
 import { hashFields, hashKey } from './key-hash.js';
+import { checkCachedRows } from './leaf-rows.js';
 import { encodeFieldsPrefix } from './tree/key-prefix.js';
 import type { EntryKeyReader } from './tree/entry-key-reader.js';
 import { OrderedTree } from './tree/ordered-tree.js';
@@ -164,6 +165,8 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   }
 
   check(): void {
+    // First, since the check of the tree inserts pending entries, which invalidates leaves.
+    checkCachedRows(this.tree.leaves, this.#rows);
     this.tree.check();
     this.history.check();
     // While duplicates are possible, the hash finds only one row per key.

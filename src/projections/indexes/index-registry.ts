@@ -79,6 +79,11 @@ export class IndexRegistry {
     return changed.indexes;
   }
 
+  /** Call before the row of a slot is replaced or deleted, even if its keys stay the same. */
+  invalidateCaches(slot: number): void {
+    for (const { tree } of this.all) tree.leaves.cache.invalidateRow(slot);
+  }
+
   /** The version from which an index is complete; 0 if it was there from the beginning. */
   readableSince(index: TableIndex): number {
     return this.#readableFrom?.get(index)?.version ?? 0;

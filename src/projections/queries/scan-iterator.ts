@@ -7,6 +7,7 @@ import { VersionedTreeCursor } from '../indexes/cursors/versioned-tree-cursor.js
 import { MergingCursor } from '../indexes/cursors/merging-cursor.js';
 import { HistoryCursor } from '../indexes/cursors/history-cursor.js';
 import { TreeCursor } from '../indexes/cursors/tree-cursor.js';
+import { cachedRows } from '../indexes/leaf-rows.js';
 import type { TableIndex } from '../indexes/table-index.js';
 import type { TableState } from '../tables/table-state.js';
 
@@ -58,8 +59,8 @@ export class ScanIterator implements RowIterator {
   readonly #filter: ScanFilter | undefined;
   #headEdits = -1;
   #historyEdits = -1;
-  /** The current block, whose rows before `#at` were returned, and the keys if they cannot be derived from rows. */
-  #block: Row[] = [];
+  /** The current block, whose rows from `#at` to `#filled` are next, and the keys if rows do not have them. */
+  #block: readonly Row[] = [];
   #keys: Key[] = [];
   #filled = 0;
   #at = 0;
@@ -137,13 +138,15 @@ export class ScanIterator implements RowIterator {
     const { table, index } = this.#plan;
     table.registry.assertNotDropped(index);
     if (this.#headEdits !== index.tree.revision || this.#historyEdits !== index.history.revision) this.#seek();
-    const taken = this.#merge === undefined ? this.#takeBlock(room) : this.#takeMerged(this.#merge, room);
+    const taken =
+      this.#merge === undefined
+        ? (this.#takeCached(room) ?? this.#takeBlock(room))
+        : this.#takeMerged(this.#merge, room);
     if (taken === 0) return this.#end();
     this.#blockSize = BLOCK_MAX;
     this.#left -= taken;
-    this.#filled = taken;
-    this.#ready = this.#filter === undefined ? taken : 0;
-    this.#at = 0;
+    this.#filled = this.#at + taken;
+    this.#ready = this.#filter === undefined ? this.#filled : 0;
     return true;
   }
 
@@ -166,8 +169,24 @@ export class ScanIterator implements RowIterator {
     }
     // A new array: storing rows in one that survived a garbage collection reads another cache line for each row.
     // oxlint-disable-next-line unicorn/no-new-array -- `Array.from` and growing take as long as reading the rows
-    this.#block = new Array<Row>(taken);
-    table.fetch(slots, taken, version, this.#block);
+    const rows = new Array<Row>(taken);
+    table.fetch(slots, taken, version, rows);
+    this.#block = rows;
+    this.#at = 0;
+    return taken;
+  }
+
+  /** The same for a cached leaf, whose list of rows becomes the block. Undefined if the cache does not apply. */
+  #takeCached(room: number): number | undefined {
+    const { table, index, version, reverse } = this.#plan;
+    if (reverse || this.#head.ended || index.plan.fields === undefined || !table.isCurrent(version)) return undefined;
+    const { leaf, at } = this.#head.position;
+    const rows = cachedRows(index.tree.leaves, leaf, table.rows, room);
+    if (rows === undefined) return undefined;
+    const taken = this.#head.skipInLeaf(room);
+    table.prefetch(rows, at, at + taken);
+    this.#block = rows;
+    this.#at = at;
     return taken;
   }
 
@@ -184,6 +203,7 @@ export class ScanIterator implements RowIterator {
     if (taken === 0) return 0;
     table.fetch(slots, taken, version, rows);
     this.#block = rows;
+    this.#at = 0;
     if (keys !== undefined) this.#keys = keys;
     return taken;
   }

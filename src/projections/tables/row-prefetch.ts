@@ -8,7 +8,7 @@ import type { FieldShape, Shape } from '../../codecs/shapes/shape.js';
  * Rows lie in memory in the order of their insertion, so a scan has cache misses for each one. Those of a short loop
  * overlap; those of the caller's loop hardly do.
  */
-export type Prefetch = (rows: readonly (Row | undefined)[], count: number) => boolean;
+export type Prefetch = (rows: readonly (Row | undefined)[], from: number, to: number) => boolean;
 
 /** Words in a cache line of 64 bytes, and those that V8 stores before the fields of a row; the first is its class. */
 const LINE_WORDS = 8;
@@ -35,15 +35,15 @@ function generatePrefetch(names: readonly string[]): Prefetch | undefined {
     names.map((name) => `${row}[${JSON.stringify(name)}] === undefined`).join(' || ');
   // Four per step take fewer instructions, so that more cache misses overlap. So does reading a missing row, which
   // throws, instead of testing for one.
-  const code = `(rows, count) => {
+  const code = `(rows, from, to) => {
     let missing = 0;
-    let i = 0;
+    let i = from;
     try {
-      for (; i + 4 <= count; i += 4) {
+      for (; i + 4 <= to; i += 4) {
         const a = rows[i], b = rows[i + 1], c = rows[i + 2], d = rows[i + 3];
         if (${['a', 'b', 'c', 'd'].map(isMissing).join(' || ')}) missing++;
       }
-      for (; i < count; i++) if (${isMissing('rows[i]')}) missing++;
+      for (; i < to; i++) if (${isMissing('rows[i]')}) missing++;
     } catch {
       return false;
     }
@@ -53,9 +53,9 @@ function generatePrefetch(names: readonly string[]): Prefetch | undefined {
   return generateShared<Prefetch>(code, {});
 }
 
-function prefetchHeaders(rows: readonly (Row | undefined)[], count: number): boolean {
+function prefetchHeaders(rows: readonly (Row | undefined)[], from: number, to: number): boolean {
   let missing = 0;
   // The check for numbers is the shortest one that reads the header of a row.
-  for (let i = 0; i < count; i++) if (rows[i] === undefined || typeof rows[i] === 'number') missing++;
+  for (let i = from; i < to; i++) if (rows[i] === undefined || typeof rows[i] === 'number') missing++;
   return missing === 0;
 }

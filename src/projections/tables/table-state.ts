@@ -2,12 +2,9 @@ import { assert } from '../../platform/assert.js';
 import type { IndexDefinition, Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
-import { ExpressionIndex } from '../indexes/expression-index.js';
 import { ChunkedArray } from '../indexes/chunked-array.js';
 import { checkAgainstRows } from '../indexes/consistency-check.js';
-import { FieldIndex } from '../indexes/field-index.js';
 import { grown } from '../indexes/tree/entry-array.js';
 import { UniqueKeyMap, type KeyMatcher } from '../indexes/unique-key-map.js';
 import { IndexBuild } from '../indexes/index-build.js';
@@ -16,7 +13,8 @@ import type { RollbackLog } from './rollback-log.js';
 import { hashKey } from '../indexes/key-hash.js';
 import { prefetchFor, type Prefetch } from './row-prefetch.js';
 import { RowVersions } from './row-versions.js';
-import { primaryIndex, PrimaryKey } from './primary-key.js';
+import { createIndex, createPrimaryIndex } from './create-index.js';
+import { PrimaryKey } from './primary-key.js';
 import { RowCountHistory } from './row-count-history.js';
 import { RowSize } from './row-size.js';
 import type { UniqueConflict, TableIndex } from '../indexes/table-index.js';
@@ -66,17 +64,14 @@ export class TableState implements KeyMatcher {
     this.#prefetch = prefetchFor(definition.shape);
     this.rowSize = new RowSize(definition);
     this.#slotByKey = new UniqueKeyMap(this, primaryKey.length);
-    this.primary = this.#indexFor(
-      primaryIndex(definition, (row) => this.keyOf(row)),
-      [],
-    );
-    const secondary = indexes.map((index) => this.#indexFor(index, primaryKey));
+    this.primary = createPrimaryIndex(this);
+    const secondary = indexes.map((index) => createIndex(this, index));
     this.registry = new IndexRegistry(name, [this.primary, ...secondary]);
   }
 
   /** Starts building an index, which cannot be read until it is published; its entries count from version `since`. */
   build(plan: IndexDefinition, since: number): IndexBuild {
-    const build = new IndexBuild(this.#indexFor(plan, this.definition.primaryKey), this, since);
+    const build = new IndexBuild(createIndex(this, plan), this, since);
     this.registry.addBuild(build);
     return build;
   }
@@ -154,11 +149,21 @@ export class TableState implements KeyMatcher {
     return this.#oldVersions.visibleAt(this.#numbers[(slot << SLOT_BITS) + NEWEST_OLD]!, version);
   }
 
+  /** True if a version sees the current rows. */
+  isCurrent(version: number): boolean {
+    return version >= this.#newestVersion;
+  }
+
   /** Fetches the rows that a version sees, except for slots of −1. */
   fetch(slots: Int32Array, count: number, version: number, into: (Row | undefined)[]): void {
-    if (version >= this.#newestVersion) this.rows.read(slots, count, into);
+    if (this.isCurrent(version)) this.rows.read(slots, count, into);
     else for (let i = 0; i < count; i++) if (slots[i]! >= 0) into[i] = this.rowAt(slots[i]!, version);
-    if (!this.#prefetch(into, count)) assert(!into.includes(undefined), 'a visible entry has a visible row');
+    this.prefetch(into, 0, count);
+  }
+
+  /** Reads the memory of rows that a scan is about to return. */
+  prefetch(rows: readonly (Row | undefined)[], from: number, to: number): void {
+    if (!this.#prefetch(rows, from, to)) assert(!rows.includes(undefined), 'a visible entry has a visible row');
   }
 
   /** Makes every index compute and check the row's keys, so that anything that can throw does so before a change. */
@@ -192,6 +197,7 @@ export class TableState implements KeyMatcher {
     const newestOld = (slot << SLOT_BITS) + NEWEST_OLD;
     if (inHistory)
       this.#numbers[newestOld] = this.#oldVersions.push(slot, this.#numbers[newestOld]!, before, since, version);
+    if (before !== undefined) this.registry.invalidateCaches(slot);
     if (before !== undefined) for (const index of changed) index.remove(slot, before, version, since);
     this.rows.set(slot, after);
     this.#numbers[slot << SLOT_BITS] = version;
@@ -221,6 +227,7 @@ export class TableState implements KeyMatcher {
     const since = rollbackLog.sinceAt(position);
     const changed = rollbackLog.changedAt(position);
     const after = this.rows.at(slot);
+    this.registry.invalidateCaches(slot);
     if (after !== undefined) for (const index of changed) index.undoInsert(slot, after);
     this.rows.set(slot, before);
     this.#numbers[slot << SLOT_BITS] = since;
@@ -338,17 +345,6 @@ export class TableState implements KeyMatcher {
       const [since, newestOld] = this.#numbers.subarray(slot << SLOT_BITS);
       assert(this.rows.at(slot) === undefined && newestOld === 0 && since === -1, 'a free slot is empty');
     }
-  }
-
-  /** A `FieldIndex` needs immutable keys. Definitions keep their identity, which `hasSameDefinitions` compares. */
-  #indexFor(plan: IndexDefinition, primaryKey: readonly string[]): TableIndex {
-    const position = { table: this.name, index: plan.name };
-    const hashed = plan.unique && plan.name !== PRIMARY;
-    if (plan.fields !== undefined && this.definition.isKeyImmutable)
-      return new FieldIndex(plan, this.definition.shape, this.rows, primaryKey, position, hashed);
-    const primaryKeyOf = primaryKey.length === 0 ? (): Key => [] : (row: Row): Key => this.keyOf(row);
-    const computed = plan.fields === undefined ? plan : { ...plan, fields: undefined };
-    return new ExpressionIndex(computed, { primaryKeyOf, primaryKeyWidth: primaryKey.length }, position, hashed);
   }
 
   hasKey(slot: number, key: Key, skipped: 0 | 1): boolean {

@@ -17,6 +17,10 @@ export class TreeCursor {
     this.#reverse = reverse;
   }
 
+  get position(): Readonly<EntryPosition> {
+    return this.#at;
+  }
+
   get ref(): number {
     return this.#tree.refAt(this.#at);
   }
@@ -44,6 +48,17 @@ export class TreeCursor {
       this.#updateEnded();
     }
     return taken;
+  }
+
+  /** For a forward cursor: moves past up to `max` entries of the current leaf, and returns their number. */
+  skipInLeaf(max: number): number {
+    const { leaves } = this.#tree;
+    const { leaf, at } = this.#at;
+    const count = Math.min(max, (leaf === this.#end.leaf ? this.#end.at : leaves.countOf(leaf)) - at);
+    this.#at.at += count;
+    leaves.skipLeafEnd(this.#at);
+    this.#updateEnded();
+    return count;
   }
 
   step(): void {

@@ -2,6 +2,8 @@ import { assert } from '../../../platform/assert.js';
 import { LeafStorage, LEAF_SIZE, LEAF_BITS, type EntryPosition } from './leaf-storage.js';
 import { ADDED, EntryArray, ENTRY_BITS, grown } from './entry-array.js';
 import { completeOrder, copyRefs, freeRemoved, REMOVED } from './leaf-order.js';
+import { LeafCache } from './leaf-cache.js';
+import { CAPACITY, COUNT, SORTED, STATE_BITS, statesOf, USED } from './leaf-states.js';
 import { SearchHints } from './search-hints.js';
 import type { EntryOrder, LoadedLeaves } from './bulk-load.js';
 import type { EntryBuffer } from './entry-buffer.js';
@@ -9,16 +11,6 @@ import { EntryLocator } from './entry-locator.js';
 
 /** Entries that the last leaf keeps when it is split: ascending keys (ids, times) then leave full leaves behind. */
 const LAST_LEAF_FILL = LEAF_SIZE - LEAF_SIZE / 8;
-
-/**
- * The state of a leaf has four numbers: its entries; the elements of its order that are sorted; those that are in use,
- * for entries that are sorted, appended or removed; and its cells.
- */
-const STATE_BITS = 2;
-const COUNT = 0;
-const SORTED = 1;
-const USED = 2;
-const CAPACITY = 3;
 
 /**
  * Ordered entries in leaves of at most 128, and their directory. The caller searches. Each ref occurs once.
@@ -36,10 +28,11 @@ export class Leaves {
    */
   firstEntries = new EntryArray(2);
   #hints = new SearchHints(2);
-  /** By leaf number: the fields above. */
+  /** By leaf number: see leaf-states.ts. */
   #states: Int32Array = Int32Array.of(0, 0, 0, this.#storage.growFirst(), 0, 0, 0, 0);
   readonly #keys: EntryOrder;
   readonly locator = new EntryLocator();
+  readonly cache = new LeafCache(this.locator);
   #length = 1;
   #used = 1;
   readonly #free: number[] = [];
@@ -61,7 +54,7 @@ export class Leaves {
 
   get bytes(): number {
     const ofLeaves = this.#directory.byteLength + this.#states.byteLength + this.firstEntries.bytes + this.#hints.bytes;
-    return this.#storage.bytes + ofLeaves + this.locator.bytes;
+    return this.#storage.bytes + ofLeaves + this.locator.bytes + this.cache.bytes;
   }
 
   /** Increases when entries move, which invalidates positions. */
@@ -140,6 +133,7 @@ export class Leaves {
     const cells = this.#storage.orderOf(leaf);
     const entries = this.#storage.chunkOf(leaf);
     const { locator } = this;
+    this.cache.invalidateLeaf(leaf);
     for (let i = from; i < to; i++) {
       const cell = cells[used + i]! & (LEAF_SIZE - 1);
       const one = order[i]!;
@@ -220,6 +214,7 @@ export class Leaves {
 
   /** Replaces all leaves. The locator must have the new cells. */
   replace({ size, storage, firstEntries, hints, count }: LoadedLeaves): void {
+    this.cache.clear();
     this.#storage = storage;
     this.#directory = count.map((_, leaf) => leaf);
     this.firstEntries = firstEntries;
@@ -370,6 +365,7 @@ export class Leaves {
 
   /** Sets the number of entries of a leaf whose order is complete. */
   #setCount(leaf: number, count: number): void {
+    this.cache.invalidateLeaf(leaf);
     this.#states.fill(count, leaf << STATE_BITS, (leaf << STATE_BITS) + CAPACITY);
   }
 
@@ -386,11 +382,4 @@ export class Leaves {
     this.#states[(leaf << STATE_BITS) + CAPACITY] = LEAF_SIZE;
     return leaf;
   }
-}
-
-/** The states of full-size leaves whose order is complete. */
-function statesOf(counts: Int32Array): Int32Array {
-  const states = new Int32Array(counts.length << STATE_BITS).fill(LEAF_SIZE);
-  for (let i = 0; i < states.length; i++) if ((i & CAPACITY) < CAPACITY) states[i] = counts[i >> STATE_BITS]!;
-  return states;
 }

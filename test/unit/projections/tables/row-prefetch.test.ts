@@ -24,8 +24,8 @@ describe('prefetchFor', () => {
       const prefetch = prefetchFor(shapeOf(codec));
       for (let count = 0; count < 10; count++) {
         const rows = Array.from({ length: count }, () => row);
-        expect(prefetch(rows, count)).toBe(true);
-        for (let i = 0; i < count; i++) expect(prefetch(rows.with(i, undefined!), count)).toBe(false);
+        expect(prefetch(rows, 0, count)).toBe(true);
+        for (let i = 0; i < count; i++) expect(prefetch(rows.with(i, undefined!), 0, count)).toBe(false);
       }
     }
   });

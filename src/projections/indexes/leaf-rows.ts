@@ -1,0 +1,41 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { ChunkedArray } from './chunked-array.js';
+import { LEAF_SIZE } from './tree/leaf-storage.js';
+import type { Leaves } from './tree/leaves.js';
+
+// Fills the cache of a tree whose refs are the slots of rows.
+
+const slots = new Int32Array(LEAF_SIZE);
+
+/**
+ * The current rows of a leaf in key order, if it is cached or worth caching.
+ *
+ * @param index that of the leaf in the directory
+ * @param wanted how many entries the caller is about to read
+ */
+export function cachedRows(
+  leaves: Leaves,
+  index: number,
+  rows: ChunkedArray<Row>,
+  wanted: number,
+): readonly Row[] | undefined {
+  const { cache } = leaves;
+  const leaf = leaves.leafAt(index);
+  let list = cache.get(leaf);
+  if (list === undefined && cache.countReads(leaf, wanted)) cache.set(leaf, (list = readRows(leaves, index, rows)));
+  return list;
+}
+
+/** Throws if the cache differs from the leaves and the rows. */
+export function checkCachedRows(leaves: Leaves, rows: ChunkedArray<Row>): void {
+  const numbers = Array.from({ length: leaves.length }, (_, index) => leaves.leafAt(index));
+  leaves.cache.check(numbers, (index) => readRows(leaves, index, rows));
+}
+
+function readRows(leaves: Leaves, index: number, rows: ChunkedArray<Row>): readonly Row[] {
+  const count = leaves.take({ leaf: index, at: 0 }, { leaf: index + 1, at: 0 }, slots, LEAF_SIZE);
+  // oxlint-disable-next-line unicorn/no-new-array -- the same kind of array as the other blocks of a scan
+  const list = new Array<Row>(count);
+  rows.read(slots, count, list);
+  return list;
+}
