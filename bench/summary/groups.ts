@@ -52,7 +52,7 @@ export function groupsOf(sizes: Sizes): Readonly<Record<GroupName, Group>> {
       seconds: 10,
       measure: () => ({ ms: launch('live', casesOf(sizes.smoke).affected).figures['ns']! / 1e6 }),
     },
-    many: inMemory(sizes.many, 290),
+    many: inMemory(sizes.many, 330),
   };
 }
 

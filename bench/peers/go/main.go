@@ -362,6 +362,9 @@ func (r *Run) serialise(write, restore string, format *Format) {
 		}
 	})
 	r.measured.Bytes[write] = float64(buffer.Len()) / float64(count)
+	if !r.wants(restore) {
+		return
+	}
 	r.time(restore, int(count), func() {
 		decode := format.decoder(bytes.NewReader(buffer.Bytes()))
 		db, err := memdb.NewMemDB(schema(r.std))
