@@ -145,7 +145,7 @@ export default defineConfig({
         include: slow,
         globalSetup: ['test/support/build-inspector-page.ts'],
         setupFiles: ['test/support/check-stores.ts'],
-        testTimeout: 60_000,
+        testTimeout: 240_000, // only to end a test that hangs: a busy machine takes five times as long
         hookTimeout: 60_000, // large stores take long to check
       }),
       project('property', {
