@@ -5,6 +5,9 @@ import type { Leaves } from './tree/leaves.js';
 
 // Fills the cache of a tree whose refs are the slots of rows.
 
+/** Larger trees get no new lists: with a million entries, ranges are no faster with them. */
+const ENTRIES_MAX = 250_000;
+
 const slots = new Int32Array(LEAF_SIZE);
 
 /**
@@ -22,7 +25,8 @@ export function cachedRows(
   const { cache } = leaves;
   const leaf = leaves.leafAt(index);
   let list = cache.get(leaf);
-  if (list === undefined && cache.countReads(leaf, wanted)) cache.set(leaf, (list = readRows(leaves, index, rows)));
+  if (list === undefined && leaves.size <= ENTRIES_MAX && cache.countReads(leaf, wanted))
+    cache.set(leaf, (list = readRows(leaves, index, rows)));
   return list;
 }
 

@@ -3,6 +3,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { createStore, table, type View } from '../../../../../src/index.js';
 import { ChunkedArray } from '../../../../../src/projections/indexes/chunked-array.js';
+import { Leaves } from '../../../../../src/projections/indexes/tree/leaves.js';
 import { TestRandom } from '../../../../support/test-random.js';
 
 const Item = t.strict({ id: t.number, group: t.number, n: t.number });
@@ -48,6 +49,16 @@ describe('scans of cached leaves', () => {
     const row = { id: 3001, group: 0, n: 1 };
     store.transact((tx) => tx.items.insert(row));
     expect([...store.now().items.scan()]).toEqual(rows.toSpliced(301, 0, row));
+  });
+
+  it('cache no more leaves of a very large index', () => {
+    const store = cachedStore();
+    store.transact((tx) => tx.items.update(0, { n: 1 }));
+    vi.spyOn(Leaves.prototype, 'size', 'get').mockReturnValue(1_000_000);
+    warm(store.now().items);
+    const read = vi.spyOn(ChunkedArray.prototype, 'read');
+    expect(store.now().items.first()?.n).toBe(1);
+    expect(read).toHaveBeenCalledOnce();
   });
 
   it('respect bounds, limits, filters and page tokens', () => {
