@@ -1,4 +1,6 @@
 import { assert } from '../platform/assert.js';
+import { equalPlain } from '../codecs/values/equality.js';
+import type { TableState } from '../projections/tables/table-state.js';
 import { loadBatch } from '../projections/tables/apply-batch.js';
 import { Engine } from '../projections/tables/engine.js';
 import { StoreMetadata } from '../txn/metadata/store-metadata.js';
@@ -33,5 +35,15 @@ function checkReplay({ engine, log, metadata, retention }: StoreParts): void {
   // The tables already have the batches that are on their way to the log; compare the state at its head.
   const version = retention.versions.at(log.head);
   for (const [name, table] of engine.tables)
-    assert(table.equals(replayed.tables.get(name)!, version), `replaying the log gives the table ${name}`);
+    assert(hasRowsOf(table, version, replayed.tables.get(name)!), `replaying the log gives the table ${name}`);
+}
+
+/** True if a table's rows at a version equal the current rows of another. */
+function hasRowsOf(table: TableState, version: number, other: TableState): boolean {
+  if (table.rowCountAt(version) !== other.rowCountAt(Infinity)) return false;
+  for (const [slot] of table.rows.entries()) {
+    const row = table.rowAt(slot, version);
+    if (row !== undefined && !equalPlain(row, other.rowByKey(table.keyOf(row)))) return false;
+  }
+  return true;
 }

@@ -46,6 +46,8 @@ export class IndexRegistry {
   #maintained: readonly MaintainedIndex[];
   /** The empty list, from which `changedBy` starts. Allocating a list per write was a tenth of a write's garbage. */
   #emptyList = new InternedList([]);
+  /** The indexes that the last update changed. The next one is likely to change the same. */
+  #lastUpdated: readonly MaintainedIndex[] = [];
 
   /** @param all the primary index, then the others */
   constructor(
@@ -76,7 +78,15 @@ export class IndexRegistry {
     if ((before === undefined) !== (after === undefined)) return this.#maintained;
     let changed = this.#emptyList;
     for (const index of this.#maintained) if (index.needsUpdate(slot, before, after)) changed = changed.with(index);
-    return changed.indexes;
+    return (this.#lastUpdated = changed.indexes);
+  }
+
+  /** Reads the entries that a write to a slot is likely to remove. The result has no meaning. */
+  prefetch(slot: number, isDeletion: boolean): number {
+    const indexes = isDeletion ? this.#maintained : this.#lastUpdated;
+    let sum = 0;
+    for (let i = 0; i < indexes.length; i++) sum += indexes[i]!.tree.leaves.prefetch(slot);
+    return sum;
   }
 
   /** Call before the row of a slot is replaced or deleted, even if its keys stay the same. */
@@ -167,6 +177,7 @@ export class IndexRegistry {
     this.all = all;
     this.#maintained = this.#builds.length === 0 ? all : [...all, ...this.#builds];
     this.#emptyList = new InternedList([]);
+    this.#lastUpdated = [];
     this.#unique = all.slice(1).filter(({ plan }) => plan.unique);
     this.#byName = new Map(all.map((index) => [index.plan.name, index]));
   }

@@ -15,6 +15,11 @@ export function hashFields(row: Row, fields: readonly string[], width: number): 
   return finalize(hash);
 }
 
+/** The same for a key of one string. */
+export function hashStringKey(text: string): number {
+  return finalize(Math.imul(1 ^ hashString(text), 0x9e3779b1));
+}
+
 const double = new Float64Array(1);
 const words = new Int32Array(double.buffer);
 

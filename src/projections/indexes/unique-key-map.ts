@@ -55,9 +55,14 @@ export class UniqueKeyMap {
     }
   }
 
+  /** The last key part of an existing entry, if it is a string. */
+  lastStringOf(ref: number): string | undefined {
+    return ref < this.#lastStrings.length ? this.#lastStrings.at(ref) : undefined;
+  }
+
   /** True if an existing entry has this key. */
   hasKey(ref: number, key: Key): boolean {
-    const text = ref < this.#lastStrings.length ? this.#lastStrings.at(ref) : undefined;
+    const text = this.lastStringOf(ref);
     const last = this.#lastPart < 0 ? undefined : key[this.#lastPart];
     if (text === undefined || typeof last !== 'string') return this.#matcher.hasKey(ref, key, 0);
     // Reading the length fetches the string while the matcher reads the row, if there are other parts.

@@ -46,10 +46,13 @@ export class UntypedTableReader {
   }
 
   get(key: unknown): Row | undefined {
-    this.context.assertOpen();
-    const parts = this.table.toPrimaryKey(key);
-    this.context.readSet?.add(this.table.primary, prefixInterval(parts));
-    return this.table.rowByKey(parts, this.context.version);
+    const { context, table } = this;
+    context.assertOpen();
+    if (typeof key === 'string' && context.readSet === undefined && table.definition.bare)
+      return table.rowByString(key, context.version);
+    const parts = table.toPrimaryKey(key);
+    context.readSet?.add(table.primary, prefixInterval(parts));
+    return table.rowByKey(parts, context.version);
   }
 
   getOrThrow(key: unknown): Row {

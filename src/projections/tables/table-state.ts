@@ -1,7 +1,6 @@
 import { assert } from '../../platform/assert.js';
 import type { IndexDefinition, Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
-import { equalPlain } from '../../codecs/values/equality.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { ChunkedArray } from '../indexes/chunked-array.js';
 import { checkAgainstRows } from '../indexes/consistency-check.js';
@@ -10,9 +9,10 @@ import { UniqueKeyMap, type KeyMatcher } from '../indexes/unique-key-map.js';
 import { IndexBuild } from '../indexes/index-build.js';
 import { IndexRegistry } from '../indexes/index-registry.js';
 import type { RollbackLog } from './rollback-log.js';
-import { hashKey } from '../indexes/key-hash.js';
+import { hashKey, hashStringKey } from '../indexes/key-hash.js';
 import { prefetchFor, type Prefetch } from './row-prefetch.js';
 import { RowVersions } from './row-versions.js';
+import { checkVersions } from './check-versions.js';
 import { createIndex, createPrimaryIndex } from './create-index.js';
 import { PrimaryKey } from './primary-key.js';
 import { RowCountHistory } from './row-count-history.js';
@@ -109,13 +109,14 @@ export class TableState implements KeyMatcher {
   }
 
   /** As `slotOf`, for a row to write: reads the memory that this needs, so that the cache misses overlap. */
-  slotToWrite(key: Key): number {
+  slotToWrite(key: Key, isDeletion: boolean): number {
     const likely = this.#slotByKey.find(hashKey(key), undefined);
     if (likely < 0) return -1;
+    const row = this.rows.at(likely);
+    const text = this.#slotByKey.lastStringOf(likely);
+    const sum = this.#numbers[likely << SLOT_BITS]! + this.#newestWrites[likely]!;
     // The check for numbers reads the header of the row.
-    let sum = typeof this.rows.at(likely) === 'number' ? 1 : this.#numbers[likely << SLOT_BITS]!;
-    for (const { tree } of this.registry.maintained) sum += tree.leaves.locator.cellOf(likely);
-    sink[0] = sum + this.#newestWrites[likely]!;
+    sink[0] = sum + this.registry.prefetch(likely, isDeletion) + (typeof row === 'number' ? 0 : (text?.length ?? 0));
     return this.#slotByKey.hasKey(likely, key) ? likely : this.slotOf(key);
   }
 
@@ -128,6 +129,21 @@ export class TableState implements KeyMatcher {
     if (typeof row !== 'number' && this.#slotByKey.hasKey(likely, key)) return row;
     const slot = this.#slotByKey.find(hash, key);
     return slot < 0 ? undefined : this.rowAt(slot, version);
+  }
+
+  /**
+   * The same for a table whose key is one field, and a string that has not been checked. Most lookups are of this kind.
+   * A string that equals a stored key needs no check, and no tuple. @throws `KeyInvalid`
+   */
+  rowByString(text: string, version: number): Row | undefined {
+    const likely = this.#slotByKey.find(hashStringKey(text), undefined);
+    if (likely >= 0) {
+      const stored = this.#slotByKey.lastStringOf(likely);
+      const row = this.rowAt(likely, version);
+      if (typeof row !== 'number' && stored === text) return row;
+    }
+    const key = this.toPrimaryKey(text);
+    return likely < 0 ? undefined : this.rowByKey(key, version);
   }
 
   /** The slot of a key, allocated if there is none; `known` is the result of `slotOf`. */
@@ -293,16 +309,6 @@ export class TableState implements KeyMatcher {
     return newestOld === 0 ? [current] : [...this.#oldVersions.versionsOf(newestOld), current];
   }
 
-  /** True if the other table's current rows equal this table's rows at a version. */
-  equals(other: TableState, version: number): boolean {
-    if (this.rowCountAt(version) !== other.#rowCount.current) return false;
-    for (const [slot] of this.rows.entries()) {
-      const row = this.rowAt(slot, version);
-      if (row !== undefined && !equalPlain(row, other.rowByKey(this.keyOf(row)))) return false;
-    }
-    return true;
-  }
-
   /** Checks all structures against each other, for versions from `floor` on; throws on a mismatch. */
   check(floor: number): void {
     let live = 0;
@@ -317,26 +323,13 @@ export class TableState implements KeyMatcher {
     assert(live === this.#rowCount.current, 'the row count is correct');
     assert(this.rowSize.current === size.current, 'the size of all rows is correct');
     assert(this.#slotByKey.size === live + this.#deletedCount, 'the hash table has current and old rows');
-    this.#checkHistory();
+    checkVersions(this, this.#deletedCount);
     this.#checkFree();
     for (const build of this.registry.builds) build.check();
     for (const index of this.indexes) index.check();
     const sinceOf = (index: TableIndex): number => Math.max(floor, this.registry.readableSince(index));
     const indexes = this.indexes.map((index) => ({ index, since: sinceOf(index) }));
     checkAgainstRows(indexes, this.rows.length, (slot) => this.versionsOf(slot));
-  }
-
-  #checkHistory(): void {
-    let [kept, deletedCount] = [0, 0];
-    for (const [slot, row] of this.rows.entries()) {
-      const versions = this.versionsOf(slot);
-      for (let i = 1; i < versions.length; i++)
-        assert(versions[i - 1]![0] < versions[i]![0], 'the versions of a row are in order');
-      kept += versions.length - 1;
-      if (row === undefined && versions.length > 1) deletedCount++;
-    }
-    assert(kept === this.retainedVersions, 'every old row version belongs to a slot');
-    assert(deletedCount === this.#deletedCount, 'every deleted row that has a slot has old versions');
   }
 
   #checkFree(): void {

@@ -67,7 +67,7 @@ export class UntypedTableWriter extends UntypedTableReader {
 
   #update(key: unknown, change: unknown): Row {
     const own = this.table.toPrimaryKey(key);
-    const slot = this.table.slotToWrite(own);
+    const slot = this.table.slotToWrite(own, false);
     const before = (slot < 0 ? undefined : this.table.rows.at(slot)) ?? this.notFound(PRIMARY, own);
     const normal =
       typeof change === 'function'
@@ -79,7 +79,7 @@ export class UntypedTableWriter extends UntypedTableReader {
 
   #delete(key: unknown): boolean {
     const own = this.table.toPrimaryKey(key);
-    const slot = this.table.slotToWrite(own);
+    const slot = this.table.slotToWrite(own, true);
     if (slot < 0 || this.table.rows.at(slot) === undefined) return false;
     if (this.#tx.engine.references?.hasTarget(this.table.name) === true) deleteRows(this.#tx, this.table, [own]);
     else removeRow(this.#tx, this.table, slot);

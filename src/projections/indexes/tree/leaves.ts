@@ -168,6 +168,15 @@ export class Leaves {
     return true;
   }
 
+  /** Reads the memory that removing the entry of a ref needs, if it is in a leaf. The result has no meaning. */
+  prefetch(ref: number): number {
+    const cell = this.locator.cellOf(ref);
+    if (cell < 0) return 0;
+    const { refs, numbers } = this.#storage.chunkOf(cell >> LEAF_BITS);
+    const at = this.#storage.startOf(cell >> LEAF_BITS) + (cell & (LEAF_SIZE - 1));
+    return refs[at]! + numbers[at << ENTRY_BITS]!;
+  }
+
   isInLeaf(cell: number, index: number): boolean {
     return this.#directory[index] === cell >> LEAF_BITS;
   }
