@@ -19,14 +19,28 @@ export interface KnownField {
 /** Returns a new object with the normal forms of the known fields. Throws a `ValueError` with the field in its path. */
 export type CopyFields = (value: Data, limits: TraversalLimits, base: Data | undefined) => Record<string, unknown>;
 
-/** Compiles the copying of an object's known fields. */
-export function fieldCopier(fields: readonly KnownField[]): CopyFields {
-  return generatedCopier(fields) ?? loopingCopier(fields);
+/**
+ * Does the same for `{ ...base, ...patch }` without making that object, and counts the copy in `limits`. Returns
+ * undefined if the patch has other fields.
+ */
+export type PatchFields = (base: Data, patch: Data, limits: TraversalLimits) => Record<string, unknown> | undefined;
+
+type PlainClass = ReturnType<typeof plainObjectClass>;
+
+/** Compiles the copying of an object's known fields. `patch` is undefined where code cannot be generated. */
+export function fieldCopier(fields: readonly KnownField[]): { copy: CopyFields; patch: PatchFields | undefined } {
+  // Both create objects of one hidden class.
+  const Plain = plainObjectClass();
+  const normalizers = fields.map(({ normalize }) => normalize);
+  const scope = { fields, Plain, missing, atPath, get, getOwn, setOwn, ...numbered('normalize', normalizers) };
+  return {
+    copy: generate(codeOfCopy(fields), scope) ?? loopingCopier(fields, Plain),
+    patch: generate(codeOfPatch(fields), scope),
+  };
 }
 
-function loopingCopier(fields: readonly KnownField[]): CopyFields {
+function loopingCopier(fields: readonly KnownField[], Plain: PlainClass): CopyFields {
   const plan = fields.map((field) => ({ ...field, isInherited: isInherited(field.name) }));
-  const Plain = plainObjectClass();
   return (value, limits, base) => {
     const copy = new Plain();
     let current = '';
@@ -48,37 +62,54 @@ function loopingCopier(fields: readonly KnownField[]): CopyFields {
   };
 }
 
-/** Does the same in code made for these fields. */
-function generatedCopier(fields: readonly KnownField[]): CopyFields | undefined {
-  const steps = fields.map(({ name, isOptional, isImmutable }, i) => {
+function codeOfCopy(fields: readonly KnownField[]): string {
+  return `(value, limits, base) => {
+    ${codeOfSteps(fields, (field) => codeOfKnown(field, 'value'))}
+    return copy;
+  }`;
+}
+
+function codeOfPatch(fields: readonly KnownField[]): string {
+  const reads = fields.map((field, i) => `let field${i} = ${codeOfKnown(field, 'base')};`);
+  const cases = fields.map(({ name }, i) => `case ${JSON.stringify(name)}: field${i} = patch[name]; break;`);
+  return `(base, patch, limits) => {
+    ${reads.join(' ')}
+    for (const name in patch) {
+      if (!Object.prototype.hasOwnProperty.call(patch, name)) continue;
+      switch (name) { ${cases.join(' ')} default: return undefined; }
+    }
+    limits.enter();
+    ${codeOfSteps(fields, (_, i) => `field${i}`)}
+    limits.leave();
+    return copy;
+  }`;
+}
+
+/** Statements that do what `loopingCopier` does, and define `copy`. @param read returns code for a field's value */
+function codeOfSteps(fields: readonly KnownField[], read: (field: KnownField, i: number) => string): string {
+  const steps = fields.map((field, i) => {
+    const { name, isOptional, isImmutable } = field;
     const quoted = JSON.stringify(name);
     const normal = `normalize${i}(item, limits)`;
-    const from = (source: string): string => codeOfField({ name, optional: isOptional }, source);
-    if (isInherited(name)) {
-      const otherwise = isOptional ? '' : `else throw missing(fields[${i}]);`;
-      return `at = ${i}; item = ${from('value')};
-        if (item !== undefined) setOwn(copy, ${quoted}, ${normal}); ${otherwise}`;
-    }
-    const result = isImmutable ? `base !== undefined && item === ${from('base')} ? item : ${normal}` : normal;
-    return isOptional
-      ? `at = ${i}; item = ${from('value')}; if (item !== undefined) copy[${quoted}] = ${result};`
-      : `at = ${i}; item = ${from('value')}; if (item === undefined) throw missing(fields[${i}]);
-        copy[${quoted}] = ${result};`;
+    const result = isImmutable
+      ? `base !== undefined && item === ${codeOfKnown(field, 'base')} ? item : ${normal}`
+      : normal;
+    const store = isInherited(name) ? `setOwn(copy, ${quoted}, ${normal});` : `copy[${quoted}] = ${result};`;
+    const otherwise = isOptional ? '' : `else throw missing(fields[${i}]);`;
+    return `at = ${i}; item = ${read(field, i)}; if (item !== undefined) ${store} ${otherwise}`;
   });
-  const code = `(value, limits, base) => {
-    const copy = new Plain();
+  return `const copy = new Plain();
     let at = 0;
     let item;
     try {
       ${steps.join('\n')}
     } catch (error) {
       throw atPath(error, fields[at].name, 'RowInvalid');
-    }
-    return copy;
-  }`;
-  const normalizers = fields.map(({ normalize }) => normalize);
-  const scope = { ...{ fields, missing, atPath, get, getOwn, setOwn }, ...numbered('normalize', normalizers) };
-  return generate(code, { ...scope, Plain: plainObjectClass() });
+    }`;
+}
+
+function codeOfKnown({ name, isOptional }: KnownField, from: string): string {
+  return codeOfField({ name, optional: isOptional }, from);
 }
 
 /**

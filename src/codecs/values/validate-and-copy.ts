@@ -1,17 +1,21 @@
 import { show } from '../../platform/errors.js';
 import { allowsUndefined, isImmutable, satisfiesRefinement, tagged, type Codec, type Tagged } from './codec.js';
 import { ValueError, atPath, toMemoirError } from '../bytes/value-error.js';
-import { fieldCopier } from './field-copier.js';
+import { fieldCopier, type PatchFields } from './field-copier.js';
 import { copyPlain, isPlainObject, setOwn, toSmallInteger } from './plain-data.js';
 import type { TraversalLimits } from './traversal-limits.js';
 
-/**
- * Validates a value and returns a copy in normal form: only the codec's fields, plain prototypes, no `undefined`,
- * well-formed strings, valid Dates, 0 instead of −0 in integers. Throws a `ValueError`.
- *
- * @param base an object in normal form, whose immutable field values are reused where `value` has the same ones
- */
-export type Normalize = (value: unknown, limits: TraversalLimits, base?: Readonly<Record<string, unknown>>) => unknown;
+export interface Normalize {
+  /**
+   * Validates a value and returns a copy in normal form: only the codec's fields, plain prototypes, no `undefined`,
+   * well-formed strings, valid Dates, 0 instead of −0 in integers. Throws a `ValueError`.
+   *
+   * @param base an object in normal form, whose immutable field values are reused where `value` has the same ones
+   */
+  (value: unknown, limits: TraversalLimits, base?: Readonly<Record<string, unknown>>): unknown;
+  /** A faster way for updates, if the codec has fixed fields and no further conditions. */
+  readonly patch?: PatchFields | undefined;
+}
 
 export interface Field {
   readonly codec: Codec;
@@ -204,11 +208,11 @@ function objectOf(codec: Codec, { known, rest }: Fields): Normalize {
     normalize: normalizerAt(name, field.codec),
     expected: field.codec.name,
   }));
-  const copyFields = fieldCopier(plan);
+  const { copy: copyFields, patch } = fieldCopier(plan);
   const each = rest === undefined ? undefined : normalizer(rest);
   // Members of an intersection may each restrict the same field or the names of a map, so their own `is` is called.
   const conditions = conditionsOf(codec);
-  return (value, limits, base) => {
+  const normalize: Normalize = (value, limits, base) => {
     if (!isPlainObject(value)) throw notPlain(codec, value);
     limits.enter();
     const copy = copyFields(value, limits, base);
@@ -217,6 +221,7 @@ function objectOf(codec: Codec, { known, rest }: Fields): Normalize {
     limits.leave();
     return copy;
   };
+  return each === undefined && conditions.length === 0 ? Object.assign(normalize, { patch }) : normalize;
 }
 
 /** Copies the fields that the codec does not know, if it allows them. */

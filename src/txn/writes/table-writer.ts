@@ -130,7 +130,9 @@ export class UntypedTableWriter extends UntypedTableReader {
         );
       }
       if (this.#tx.development) refuseHiddenData(patch, 'RowInvalid');
-      return this.#callCodec({ ...before, ...patch }, before);
+      const { normalize } = this.table.definition;
+      const patched = normalize.patch?.(before, patch, this.#traversalLimits());
+      return patched ?? (normalize({ ...before, ...patch }, this.#traversalLimits(), before) as Row);
     } catch (error) {
       throw this.#toRowInvalid(error, patch);
     }
@@ -157,16 +159,15 @@ export class UntypedTableWriter extends UntypedTableReader {
   #normalForm(row: unknown, before?: Row): Row {
     try {
       if (this.#tx.development) refuseHiddenData(row, 'RowInvalid');
-      return this.#callCodec(row, before);
+      return this.table.definition.normalize(row, this.#traversalLimits(), before) as Row;
     } catch (error) {
       throw this.#toRowInvalid(error, row);
     }
   }
 
-  #callCodec(row: unknown, before: Row | undefined): Row {
+  #traversalLimits(): TraversalLimits {
     // The smallest object counts as 8 bytes, so a row with more objects than this is too large.
-    const walk = new TraversalLimits('RowInvalid', 'RowTooLarge', this.#tx.limits.rowBytesMax / 8);
-    return this.table.definition.normalize(row, walk, before) as Row;
+    return new TraversalLimits('RowInvalid', 'RowTooLarge', this.#tx.limits.rowBytesMax / 8);
   }
 
   /** Wraps what reading a caller's object threw: a getter can throw anything, and a cycle overflows a codec's stack. */
