@@ -8,6 +8,8 @@ export interface FileLogSettings {
   readonly policy: FsyncPolicy;
   /** The interval between syncs when the policy is `timed`. */
   readonly everyMs: number;
+  /** Whether appends may block the event loop, if that is faster. */
+  readonly blockingWrites: boolean;
   /** The size at which a new segment is started. */
   readonly segmentBytes: number;
   /** The codecs that snapshots may be written with. */

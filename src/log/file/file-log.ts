@@ -25,6 +25,12 @@ export interface FileLogOptions {
    * newest entries.
    */
   readonly fsync?: 'always' | 'never' | { readonly everyMs: number };
+  /**
+   * While a program does little else than commit one small transaction after the other to a fast disk, the log writes
+   * them without Node's thread pool, which is faster. If the disk stalls then, so does the event loop, for that one
+   * write. With `false`, it always uses the pool. No effect on stores with `sync: true`. Default: true.
+   */
+  readonly blockingWrites?: boolean;
   /** The size at which a new file is started; 64 MiB by default. Old entries are removed a whole file at a time. */
   readonly segmentBytes?: number;
   /** How rows are encoded; Avro by default. */
@@ -85,6 +91,7 @@ export interface FileLogPlan extends LogPlan {
 const OPTIONS = [
   'dir',
   'fsync',
+  'blockingWrites',
   'segmentBytes',
   'codec',
   'keep',
@@ -134,7 +141,7 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
 
 function settingsOf(options: FileLogOptions, codecs: readonly ByteCodec[]): FileLogSettings {
   const { dir, fsync = 'always', segmentBytes = SEGMENT_BYTES, codec, keep, snapshotEvery, host } = options;
-  const { isCopy, takeOver = false } = options;
+  const { isCopy, takeOver = false, blockingWrites = true } = options;
   if (typeof dir !== 'string' || dir === '') throw invalid('dir', dir, 'must be the path of a folder');
   if (!isPositive(segmentBytes)) throw invalid('segmentBytes', segmentBytes, 'must be a number of bytes above 0');
   if (codec !== undefined && !isObject(codec, 'coder'))
@@ -149,10 +156,10 @@ function settingsOf(options: FileLogOptions, codecs: readonly ByteCodec[]): File
   if (!isTimed && fsync !== 'always' && fsync !== 'never')
     throw invalid('fsync', fsync, `must be 'always', 'never' or { everyMs } with at most ${TIMER_MS_MAX} ms`);
   const policy = typeof fsync === 'object' ? 'timed' : fsync;
-  if (isCopy !== undefined && typeof isCopy !== 'boolean') throw invalid('isCopy', isCopy, 'must be true or false');
-  if (typeof takeOver !== 'boolean') throw invalid('takeOver', takeOver, 'must be true or false');
+  for (const [name, flag] of Object.entries<unknown>({ isCopy, takeOver, blockingWrites }))
+    if (flag !== undefined && typeof flag !== 'boolean') throw invalid(name, flag, 'must be true or false');
   return {
-    ...{ dir, policy, everyMs: Number(everyMs), segmentBytes, codecs, isCopy, takeOver },
+    ...{ dir, policy, everyMs: Number(everyMs), blockingWrites, segmentBytes, codecs, isCopy, takeOver },
     host: hostWith(host, options.onRead),
   };
 }

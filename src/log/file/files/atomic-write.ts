@@ -10,9 +10,14 @@ export async function writeAll(file: DiskFile, bytes: Uint8Array, at: number): P
   await runSteps(writeSteps(file, bytes, at));
 }
 
-export function* writeSteps(file: DiskFile | SyncDiskFile, bytes: Uint8Array, at: number): Steps<void> {
+export function* writeSteps(
+  file: DiskFile | SyncDiskFile,
+  bytes: Uint8Array,
+  at: number,
+  mayBlock = false,
+): Steps<void> {
   for (let done = 0; done < bytes.length;) {
-    const count = yield* settled(file.write(done === 0 ? bytes : bytes.subarray(done), at + done));
+    const count = yield* settled(file.write(done === 0 ? bytes : bytes.subarray(done), at + done, mayBlock));
     if (count === 0) throw new Error('the disk wrote 0 bytes without an error');
     done += count;
   }

@@ -28,7 +28,7 @@ function countingFile(file: DiskFile, onRead: (bytes: number) => void): DiskFile
       onRead(count);
       return count;
     },
-    write: (bytes, at) => file.write(bytes, at),
+    write: (bytes, at, mayBlock) => file.write(bytes, at, mayBlock),
     truncate: (size) => file.truncate(size),
     sync: () => file.sync(),
     close: () => file.close(),

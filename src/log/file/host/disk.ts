@@ -81,8 +81,12 @@ export interface DiskFile {
   size(): Promise<number>;
   /** Fills `into` with the bytes from position `at`; returns how many were read. */
   read(into: Uint8Array, at: number): Promise<number>;
-  /** Writes at position `at`; returns how many bytes were written, which may be fewer than given. */
-  write(bytes: Uint8Array, at: number): Promise<number>;
+  /**
+   * Writes at position `at`; returns how many bytes were written, which may be fewer than given.
+   *
+   * @param mayBlock allows to write before the call returns, if that is faster; a disk may ignore it
+   */
+  write(bytes: Uint8Array, at: number, mayBlock?: boolean): Promise<number>;
   truncate(size: number): Promise<void>;
   sync(): Promise<void>;
   close(): Promise<void>;

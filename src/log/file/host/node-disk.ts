@@ -1,4 +1,4 @@
-import { constants } from 'node:fs';
+import { constants, writeSync } from 'node:fs';
 import {
   copyFile,
   link,
@@ -13,11 +13,16 @@ import {
 } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 
+import { platform } from '../../../platform/platform.js';
+import { BlockingWrites } from './blocking-writes.js';
 import { hasCode, type Disk, type DiskFile } from './disk.js';
 import { flagsFor, isAt, nodeSyncDisk } from './node-sync-disk.js';
 
 /** Node rejects reads of more than 2^31 − 1 bytes. */
 const READ_MAX = 2 ** 30;
+
+/** One for all files, since they share the event loop. */
+const writes = new BlockingWrites(platform.elapsed);
 
 export const nodeDisk: Disk = {
   blocking: nodeSyncDisk,
@@ -85,7 +90,11 @@ function fileOf(handle: FileHandle): DiskFile {
       }
       return count;
     },
-    write: async (bytes, at) => (await handle.write(bytes, 0, bytes.length, at)).bytesWritten,
+    write: (bytes, at, mayBlock = false) =>
+      writes.run({
+        blocking: mayBlock ? () => writeSync(handle.fd, bytes, 0, bytes.length, at) : undefined,
+        inPool: async () => (await handle.write(bytes, 0, bytes.length, at)).bytesWritten,
+      }),
     truncate: (size) => handle.truncate(size),
     // datasync also syncs the file size; the timestamps are not needed
     sync: () => handle.datasync(),

@@ -25,15 +25,18 @@ const SPACE_BYTES_MAX = 2 ** 16;
 export class SegmentFile {
   readonly #file: DiskFile | SyncDiskFile;
   readonly #syncMarker: Uint8Array;
+  readonly #mayBlock: boolean;
   /** The size of the file if it has free space, or else 0. */
   #end = 0;
   /** The number of appends of one small entry since the last other one. */
   #singles = 0;
   #isDiskFull = false;
 
-  constructor(file: DiskFile | SyncDiskFile, syncMarker: Uint8Array) {
+  /** @param mayBlock whether writes over free space may block the event loop */
+  constructor(file: DiskFile | SyncDiskFile, syncMarker: Uint8Array, mayBlock: boolean) {
     this.#file = file;
     this.#syncMarker = syncMarker;
+    this.#mayBlock = mayBlock;
   }
 
   /**
@@ -64,7 +67,7 @@ export class SegmentFile {
     if (!isEnough) bytes.set(this.#syncMarker, bytes.length - this.#syncMarker.length);
     this.#end = 0;
     try {
-      yield* writeSteps(this.#file, bytes, at);
+      yield* writeSteps(this.#file, bytes, at, this.#mayBlock);
     } catch (error) {
       if (isEnough || !isNoSpace(error)) throw error;
       this.#isDiskFull = true;

@@ -1,0 +1,73 @@
+import { setImmediate } from 'node:timers/promises';
+
+/** Writes block only while they take less than this on average, in ms. On a slower disk, it would gain little. */
+const DURATION_MAX = 0.5;
+
+/** The same for the time between two writes, which includes all other work of the event loop. */
+const GAP_MAX = 0.25;
+
+/** The weight of the newest value in the averages. */
+const WEIGHT = 1 / 16;
+
+/** The average gap after a pause, or after a write that must not block. Some 35 writes follow before one does. */
+const GAP_AT_START = 8 * GAP_MAX;
+
+/** After a turn of the event loop that was shorter than this, in ms, only one in so many writes waits for another. */
+const IDLE_TURN = 0.05;
+const WRITES_PER_IDLE_TURN = 4;
+
+/** A write in both forms. Each returns the number of bytes written. */
+export interface Write {
+  /** Undefined if it must not block. */
+  readonly blocking: (() => number) | undefined;
+  readonly inPool: () => Promise<number>;
+}
+
+/**
+ * Chooses between Node's thread pool and the calling thread. The pool costs two wake-ups of a thread, which take half
+ * as long as a synced write to a fast disk. So a write blocks if the program has been doing little else than waiting
+ * for one quick write after the other. See ADR 018.
+ */
+export class BlockingWrites {
+  readonly #elapsed: () => number;
+  /** Moving averages, in ms. */
+  #duration = 0;
+  #gap = GAP_AT_START;
+  #lastEnd: number;
+  #running = 0;
+  #writesBeforeTurn = 0;
+
+  /** @param elapsed monotonic time in ms */
+  constructor(elapsed: () => number) {
+    this.#elapsed = elapsed;
+    this.#lastEnd = elapsed();
+  }
+
+  async run({ blocking, inPool }: Write): Promise<number> {
+    const start = this.#elapsed();
+    // Writes to several files are faster in the pool, where they overlap.
+    if (blocking === undefined || this.#running > 0) this.#gap = GAP_AT_START;
+    else this.#gap = Math.min(GAP_AT_START, average(this.#gap, start - this.#lastEnd));
+    const blocks = blocking !== undefined && this.#duration < DURATION_MAX && this.#gap < GAP_MAX;
+    this.#running++;
+    try {
+      const count = blocks ? blocking() : await inPool();
+      this.#lastEnd = this.#elapsed();
+      if (blocking !== undefined) this.#duration = average(this.#duration, this.#lastEnd - start);
+      if (blocks && --this.#writesBeforeTurn <= 0) await this.#turn();
+      return count;
+    } finally {
+      this.#running--;
+    }
+  }
+
+  /** Lets timers and I/O run. Transactions that arrive meanwhile form the next group. */
+  async #turn(): Promise<void> {
+    await setImmediate();
+    this.#writesBeforeTurn = this.#elapsed() - this.#lastEnd < IDLE_TURN ? WRITES_PER_IDLE_TURN : 1;
+  }
+}
+
+function average(before: number, value: number): number {
+  return before + (value - before) * WEIGHT;
+}
