@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'n
 import { join } from 'node:path';
 
 import type { Order } from '../harness/launch.js';
+import { waitForTurn } from '../harness/lockstep.js';
 import { collect, type Measured } from '../harness/measure.js';
 import type { Row } from '../peers/rows.js';
 import { rowOf } from '../scale/rows.js';
@@ -21,10 +22,14 @@ interface DurableOrder extends Order {
   readonly seconds: number;
   /** Rows inserted after the snapshot; 0 if there is no snapshot. */
   readonly suffix: number;
+  /** Whether `runInLockstep` has started the process. */
+  readonly lockstep?: boolean;
 }
 
 /** How long a warm-up with commits takes, in ms. */
 const WARM_MS = 1500;
+/** In lockstep, the commits are timed in this many parts. */
+const SLICES = 5;
 /** The rows of a warm-up without commits. */
 const WARM = 10_000;
 /** Keeps the warm-up stores reachable: V8 discards compiled code when the last object of a class is collected. */
@@ -33,13 +38,18 @@ const warmedUp: unknown[] = [];
 const FILLING = 1000;
 
 const folder = process.env[FOLDER]!;
-const fresh = () => mkdtempSync(join(folder, 'run-'));
+/** The beginning of the names of this process's folders. */
+const OWN = `run-${process.pid}-`;
+const fresh = () => mkdtempSync(join(folder, OWN));
 const rowsFrom = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => rowOf(from + i));
 
-/** Commits rows one by one in `writers` concurrent loops, until all are written or time is up. Returns the count. */
-async function commit(peer: Peer, rows: readonly Row[], writers: number, ms = Infinity): Promise<number> {
+/**
+ * Commits the rows from index `from` on, one by one in `writers` concurrent loops, until all are written or time is up.
+ * Returns the index of the next row.
+ */
+async function commit(peer: Peer, rows: readonly Row[], writers: number, ms = Infinity, from = 0): Promise<number> {
   const end = performance.now() + ms;
-  let next = 0;
+  let next = from;
   const write = async () => {
     while (next < rows.length && performance.now() < end) await peer.commit(rows[next++]!);
   };
@@ -54,7 +64,7 @@ async function verify(peer: string, dir: string, rows: number): Promise<void> {
   await again.close();
 }
 
-async function commits({ peer, fsync, writers, seconds, rows }: DurableOrder): Promise<Measured> {
+async function commits({ peer, fsync, writers, seconds, rows, lockstep = false }: DurableOrder): Promise<Measured> {
   const kind = kindOf(peer);
   const all = rowsFrom(0, rows);
   // Twice, since V8 compiles some functions again when a program opens its second store.
@@ -67,12 +77,18 @@ async function commits({ peer, fsync, writers, seconds, rows }: DurableOrder): P
   const dir = fresh();
   const store = await kind.open(dir, fsync);
   collect();
-  const begin = performance.now();
-  const done = await commit(store, all, writers, seconds * 1000);
-  const ns = ((performance.now() - begin) * 1e6) / done;
+  const slices = lockstep ? SLICES : 1;
+  let [done, ms] = [0, 0];
+  for (let slice = 0; slice < slices; slice++) {
+    if (lockstep) waitForTurn('commits');
+    const begin = performance.now();
+    done = await commit(store, all, writers, (seconds * 1000) / slices, done);
+    ms += performance.now() - begin;
+    if (lockstep) waitForTurn('commits');
+  }
   await store.close();
   await verify(peer, dir, done);
-  return { figures: { ns, commits: done } };
+  return { figures: { ns: (ms * 1e6) / done, commits: done } };
 }
 
 /** Creates the store for `open` and `snapshot`, with one row per transaction. All rounds use it. */
@@ -176,6 +192,6 @@ const PARTS = { commits, fill, open, snapshot, inserts, reinserts };
 const order = JSON.parse(process.argv[2]!) as DurableOrder;
 console.log(JSON.stringify(await (order.peer === 'bbolt' ? bbolt(order) : PARTS[order.part](order))));
 for (const name of readdirSync(folder)) {
-  if (name.startsWith('run-')) rmSync(join(folder, name), { recursive: true });
+  if (name.startsWith(OWN)) rmSync(join(folder, name), { recursive: true });
 }
 process.exit(0);

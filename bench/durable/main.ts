@@ -67,11 +67,11 @@ function fillAll(jobs: readonly Job[]): void {
   for (const { rounds: _rounds, ...order } of ones.values()) measure('durable', { ...order, part: 'fill' }, 0);
 }
 
-function main(settings: Settings, dir: string, smoke: boolean): void {
+async function main(settings: Settings, dir: string, smoke: boolean): Promise<void> {
   const versions = prepare(settings.peers);
   const groups = groupsOf(settings);
   useThreads(Math.max(...settings.writers));
-  inFolder(dir, () => {
+  await inFolder(dir, () => {
     fillAll(groups.flat());
     const results = run('durable', groups.flat(), smoke, { inTurn: (_, round) => inTurn(groups, round), versions });
     console.log(report(new Figures([results])));
@@ -99,5 +99,5 @@ if (values.help) {
     rows: wholeOf('rows', values.rows, smoke ? 2000 : 1_000_000, 10),
     seconds: values.seconds === undefined ? (smoke ? 0.2 : 3) : Number(values.seconds),
   };
-  main(settings, resolve(values.dir ?? join(ROOT, 'bench/results')), smoke);
+  await main(settings, resolve(values.dir ?? join(ROOT, 'bench/results')), smoke);
 }

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSy
 import { cpus, loadavg, totalmem } from 'node:os';
 import { join } from 'node:path';
 
+import type { Command } from './lockstep.js';
 import type { Measured } from './measure.js';
 
 export const ROOT = join(import.meta.dirname, '../..');
@@ -71,15 +72,23 @@ export function build(): void {
 /** Timeout of a process, in ms. */
 const TIMEOUT = 60 * 60_000;
 
+/** The command that runs the driver of a benchmark. */
+export function driverCommand(bench: string, order: Order): Command {
+  const driver = join(BENCH, 'dist/bench', bench, 'driver.js');
+  const args = ['--expose-gc', `--max-old-space-size=${order.heap}`, driver, JSON.stringify(order)];
+  return { name: JSON.stringify(order), program: process.execPath, args };
+}
+
 /** Runs the driver of a benchmark in a new process. */
 export function launch(bench: string, order: Order): Measured {
-  const driver = join(BENCH, 'dist/bench', bench, 'driver.js');
-  const { status, signal, stdout } = spawnSync(
-    process.execPath,
-    ['--expose-gc', `--max-old-space-size=${order.heap}`, driver, JSON.stringify(order)],
-    { cwd: ROOT, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'], timeout: TIMEOUT },
-  );
-  if (status !== 0) throw new Error(`${JSON.stringify(order)} exited with ${status ?? signal ?? 'no status'}`);
+  const { name, program, args } = driverCommand(bench, order);
+  const { status, signal, stdout } = spawnSync(program, args, {
+    cwd: ROOT,
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'inherit'],
+    timeout: TIMEOUT,
+  });
+  if (status !== 0) throw new Error(`${name} exited with ${status ?? signal ?? 'no status'}`);
   return JSON.parse(stdout) as Measured;
 }
 

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
+import { waitForTurn } from '../harness/lockstep.js';
 import { bytesInUse, collect } from '../harness/measure.js';
 import { kindOf } from './kinds.js';
 import type { Peer, PeerKind } from './peer.js';
@@ -17,6 +18,8 @@ export interface Order {
   readonly data: string;
   /** Whether to measure memory, too, for which the rows are loaded twice. */
   readonly memory: boolean;
+  /** Whether `runInLockstep` has started the process. Not with W1read. */
+  readonly lockstep?: boolean;
 }
 
 const gauge: Gauge = { heap: bytesInUse, collect };
@@ -57,7 +60,7 @@ async function drive(order: Order): Promise<Measured> {
   await settle();
   const plan: Plan = { rows: order.rows, cap: order.cap, only: order.only, lookups: 200_000, ranges: RANGES };
   const measures = order.memory && kind.offHeap !== true;
-  const used = measures ? gauge : withoutMemory;
+  const used = { ...(measures ? gauge : withoutMemory), ...(order.lockstep === true && { waitForTurn }) };
   const { ns, checks, bytes } = await new Run(make(), all, limited(plan, kind), used, kind.format).go();
   if (!measures) return { ns, checks, bytes: {} };
   return { ns, checks, bytes: withoutRows(bytes, await bytesOfCopies(make, all.slice(0, order.rows))) };

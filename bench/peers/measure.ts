@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 
+import type { Command } from '../harness/lockstep.js';
 import type { Order } from './driver.js';
 import { DRIVER, GO_HARNESS, ROOT } from './places.js';
 import { isGo } from './prepare.js';
@@ -13,19 +14,25 @@ export function heapFlag(rows: number): string {
 /** Timeout of a run, in ms. */
 const TIMEOUT = 30 * 60_000;
 
-/** Runs a peer once, in a new process. */
-export function measure(order: Order): Measured {
-  const { peer, rows, cap, data, only, memory } = order;
-  const options = { std: peer === 'go-memdb-std', rows, cap, data, only: only.join(','), memory };
-  const [command, args] = isGo(peer)
+/** The command that runs a peer once. */
+export function peerCommand(order: Order): Command {
+  const { peer, rows, cap, data, only, memory, lockstep = false } = order;
+  const options = { std: peer === 'go-memdb-std', rows, cap, data, only: only.join(','), memory, lockstep };
+  const [program, args] = isGo(peer)
     ? [GO_HARNESS, Object.entries(options).map(([name, value]) => `-${name}=${value}`)]
     : [process.execPath, ['--expose-gc', heapFlag(rows), DRIVER, JSON.stringify(order)]];
-  const { status, signal, stdout } = spawnSync(command, args, {
+  return { name: peer, program, args };
+}
+
+/** Runs a peer once, in a new process. */
+export function measure(order: Order): Measured {
+  const { name, program, args } = peerCommand(order);
+  const { status, signal, stdout } = spawnSync(program, args, {
     cwd: ROOT,
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'inherit'],
     timeout: TIMEOUT,
   });
-  if (status !== 0) throw new Error(`${peer} exited with ${status ?? signal ?? 'no status'}`);
+  if (status !== 0) throw new Error(`${name} exited with ${status ?? signal ?? 'no status'}`);
   return JSON.parse(stdout) as Measured;
 }

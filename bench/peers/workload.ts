@@ -44,6 +44,8 @@ export interface Gauge {
   heap(): number;
   /** Collects garbage before a timed workload. */
   collect(): void;
+  /** Called before and after a timed workload. */
+  waitForTurn?(name: Workload): void;
 }
 
 /** Runs all workloads on a peer. */
@@ -89,21 +91,27 @@ export class Run {
 
   #time(name: Workload, operations: number, body: () => void): void {
     if (!this.#wants(name)) return body();
-    this.#gauge.collect();
-    const begin = process.hrtime.bigint();
+    const begin = this.#begin(name);
     body();
     this.#record(name, operations, begin);
   }
 
   async #timeSlices(name: Workload, operations: number, body: () => Promise<unknown>): Promise<void> {
-    this.#gauge.collect();
-    const begin = process.hrtime.bigint();
+    const begin = this.#begin(name);
     await body();
     this.#record(name, operations, begin);
   }
 
+  #begin(name: Workload): bigint {
+    this.#gauge.collect();
+    if (this.#wants(name)) this.#gauge.waitForTurn?.(name);
+    return process.hrtime.bigint();
+  }
+
   #record(name: Workload, operations: number, begin: bigint): void {
-    if (this.#wants(name)) this.measured.ns[name] = Number(process.hrtime.bigint() - begin) / operations;
+    if (!this.#wants(name)) return;
+    this.measured.ns[name] = Number(process.hrtime.bigint() - begin) / operations;
+    this.#gauge.waitForTurn?.(name);
   }
 
   /** Times reads, if they were requested, and stores their checksum. */
@@ -113,8 +121,7 @@ export class Run {
 
   #load(): void {
     const before = this.#gauge.heap();
-    this.#gauge.collect();
-    const begin = process.hrtime.bigint();
+    const begin = this.#begin('W1');
     this.#peer.load(this.#base);
     this.#record('W1', this.#base.length, begin);
     // A store may build its indexes only when they are read.

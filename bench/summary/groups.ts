@@ -1,9 +1,12 @@
 import { useThreads } from '../durable/folder.js';
-import { launch } from '../harness/launch.js';
+import { driverCommand, launch, ROOT } from '../harness/launch.js';
+import { runInLockstep } from '../harness/lockstep.js';
+import type { Measured } from '../harness/measure.js';
 import { casesOf } from '../live/cases.js';
-import { measure } from '../peers/measure.js';
+import { peerCommand } from '../peers/measure.js';
 import { MEMOIR } from '../peers/places.js';
 import { rowsFile } from '../peers/prepare.js';
+import type { Measured as MeasuredInMemory } from '../peers/workload.js';
 
 /** Times of one process by name. Less is better. */
 export type Times = Readonly<Record<string, number>>;
@@ -17,8 +20,11 @@ export interface Group {
   readonly seconds: number;
   /** Prepares a store that all rounds use. */
   readonly prepare?: (peer: string) => void;
-  /** Measures a store in a process of its own. */
-  readonly measure: (peer: string, times: readonly string[]) => Times;
+  /** Measures a round: the stores in this order, each in a process of its own. */
+  readonly measure: (
+    peers: readonly string[],
+    times: readonly string[],
+  ) => readonly Times[] | Promise<readonly Times[]>;
 }
 
 export type GroupName = 'few' | 'many' | 'single' | 'concurrent' | 'reopening' | 'live';
@@ -50,7 +56,7 @@ export function groupsOf(sizes: Sizes): Readonly<Record<GroupName, Group>> {
       title: 'live queries',
       rounds: ROUNDS,
       seconds: 10,
-      measure: () => ({ ms: launch('live', casesOf(sizes.smoke).affected).figures['ns']! / 1e6 }),
+      measure: () => [{ ms: launch('live', casesOf(sizes.smoke).affected).figures['ns']! / 1e6 }],
     },
     many: inMemory(sizes.many, 330),
   };
@@ -65,11 +71,12 @@ function inMemory(rows: number, seconds: number): Group {
     title: `${rows.toLocaleString('en')} rows in memory`,
     rounds: ROUNDS,
     seconds,
-    measure(peer, only) {
-      const order = { peer, memoir: MEMOIR, rows, cap: CAP, only, data: rowsFile(rows), memory: false };
-      const { ns, checks } = measure(order);
-      agree(peer, checks);
-      return ns;
+    async measure(peers, only) {
+      const order = { memoir: MEMOIR, rows, cap: CAP, only, data: rowsFile(rows), memory: false, lockstep: true };
+      const commands = peers.map((peer) => peerCommand({ ...order, peer }));
+      const results = (await runInLockstep(commands, ROOT)) as readonly MeasuredInMemory[];
+      for (const [i, { checks }] of results.entries()) agree(peers[i]!, checks);
+      return results.map(({ ns }) => ns);
     },
   };
 }
@@ -81,9 +88,10 @@ function commits(writers: number, seconds: number, sizes: Sizes): Group {
     title: `commits, ${writers} in flight`,
     rounds: ROUNDS,
     seconds,
-    measure(peer) {
+    async measure(peers) {
       useThreads(writers);
-      return launch('durable', { ...base, peer }).figures;
+      const commands = peers.map((peer) => driverCommand('durable', { ...base, peer, lockstep: true }));
+      return ((await runInLockstep(commands, ROOT)) as readonly Measured[]).map(({ figures }) => figures);
     },
   };
 }
@@ -96,11 +104,12 @@ function reopening({ reopened: rows }: Sizes): Group {
     rounds: 5,
     seconds: 60,
     prepare: (peer) => void launch('summary', { part: 'fill', peer, rows, heap }),
-    measure(peer) {
-      const { ms, ...content } = launch('summary', { part: 'open', peer, rows, heap }).figures;
-      agree(peer, content);
-      return { ms: ms! };
-    },
+    measure: (peers) =>
+      peers.map((peer) => {
+        const { ms, ...content } = launch('summary', { part: 'open', peer, rows, heap }).figures;
+        agree(peer, content);
+        return { ms: ms! };
+      }),
   };
 }
 

@@ -44,12 +44,12 @@ const END = 9.5 * 60;
  * @param end the time after which no round begins that would end later, in s since the start of the program
  * @param rounds the exact number of rounds; by default, it depends on the time that is left
  */
-function measured(
+async function measured(
   { title, prepare, measure, ...group }: Group,
   lines: readonly Line[],
   end: number,
   rounds?: number,
-): Samples {
+): Promise<Samples> {
   const peers = [...new Set(lines.flatMap(({ by = 'memoir', than = by }) => [by, than]))];
   const times = [...new Set(lines.map(({ time }) => time))];
   const samples: Record<string, Times[]> = Object.fromEntries(peers.map((peer) => [peer, []]));
@@ -59,10 +59,8 @@ function measured(
   let took = 0;
   for (let round = 0; round < most && (round < least || performance.now() + took < 1000 * end); round++) {
     const begin = performance.now();
-    for (let k = 0; k < peers.length; k++) {
-      const peer = peers[(round + k) % peers.length]!;
-      samples[peer]!.push(measure(peer, times));
-    }
+    const order = peers.map((_, k) => peers[(round + k) % peers.length]!);
+    for (const [k, result] of (await measure(order, times)).entries()) samples[order[k]!]!.push(result);
     took = performance.now() - begin;
     console.error(`${title}: round ${round + 1} of ${most}, ${(took / 1000).toFixed(1)} s`);
   }
@@ -73,7 +71,7 @@ const text = { type: 'string' } as const;
 const flag = { type: 'boolean', default: false } as const;
 const { values } = parseArgs({ options: { only: text, rounds: text, dir: text, smoke: flag, help: flag } });
 
-function main(): void {
+async function main(): Promise<void> {
   const { smoke } = values;
   const load = loadavg()[0]!;
   const busy = `The load of the machine was ${load.toFixed(1)} at the start: other work distorts the results.`;
@@ -95,7 +93,7 @@ function main(): void {
     ...(stores.includes(GO) && versionsInMemory([GO])),
   });
   const samples: Partial<Record<GroupName, Samples>> = {};
-  inFolder(resolve(values.dir ?? join(ROOT, 'bench/results')), () => {
+  await inFolder(resolve(values.dir ?? join(ROOT, 'bench/results')), async () => {
     const groups = (Object.entries(groupsOf(sizes)) as [GroupName, Group][])
       .map(([name, group]) => ({ name, group, own: runnable.filter((line) => line.group === name) }))
       .filter(({ own }) => own.length > 0);
@@ -103,7 +101,7 @@ function main(): void {
     for (const { name, group, own } of groups) {
       end += group.seconds;
       try {
-        samples[name] = measured(group, own, end, rounds);
+        samples[name] = await measured(group, own, end, rounds);
       } catch (error) {
         console.error(`${group.title}: ${error instanceof Error ? error.message : String(error)}`);
         process.exitCode = 1;
@@ -121,4 +119,4 @@ function main(): void {
 }
 
 if (values.help) console.log(USAGE);
-else main();
+else await main();

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"os"
 	"runtime"
 	"strings"
 	"time"
@@ -53,6 +54,7 @@ type Run struct {
 	db         *memdb.MemDB
 	std        bool
 	memory     bool
+	lockstep   bool
 	base, more []*Row
 	writes     int
 	only       map[string]bool
@@ -67,16 +69,31 @@ func (r *Run) time(name string, operations int, body func()) {
 		body()
 		return
 	}
-	runtime.GC()
-	begin := time.Now()
+	begin := r.begin(name)
 	body()
 	r.record(name, operations, begin)
+}
+
+func (r *Run) begin(name string) time.Time {
+	runtime.GC()
+	r.waitForTurn(name)
+	return time.Now()
+}
+
+// See ../../harness/lockstep.ts.
+func (r *Run) waitForTurn(name string) {
+	if r.lockstep && r.wants(name) {
+		fmt.Println(name)
+		_, err := os.Stdin.Read(make([]byte, 1))
+		must(err)
+	}
 }
 
 func (r *Run) record(name string, operations int, begin time.Time) {
 	if r.wants(name) {
 		r.measured.NS[name] = float64(time.Since(begin).Nanoseconds()) / float64(operations)
 	}
+	r.waitForTurn(name)
 }
 
 func (r *Run) heap() float64 {
@@ -126,8 +143,7 @@ func (r *Run) delete(rows []*Row) {
 
 func (r *Run) load() {
 	before := r.heap()
-	runtime.GC()
-	begin := time.Now()
+	begin := r.begin("W1")
 	r.insert(r.base)
 	r.record("W1", len(r.base), begin)
 	r.measured.Checks["W1read"] = r.sumByEveryIndex()
@@ -409,6 +425,7 @@ func main() {
 	limit := flag.Int("cap", 20000, "how many rows a workload writes at most")
 	data := flag.String("data", "", "the file of rows")
 	memory := flag.Bool("memory", true, "measure memory, too")
+	lockstep := flag.Bool("lockstep", false, "wait for input before and after each timed workload")
 	only := flag.String("only", "", "workloads, with commas between")
 	flag.Parse()
 
@@ -426,7 +443,8 @@ func main() {
 	db, err := memdb.NewMemDB(schema(*std))
 	must(err)
 	run := &Run{
-		db: db, std: *std, memory: *memory, base: rows[:*count], more: rows[*count:], writes: writes, only: wanted,
+		db: db, std: *std, memory: *memory, lockstep: *lockstep, base: rows[:*count], more: rows[*count:], writes: writes,
+		only:     wanted,
 		random:   randomFrom(777),
 		measured: Measured{NS: map[string]float64{}, Checks: map[string]int64{}, Bytes: map[string]float64{}},
 	}
