@@ -173,8 +173,12 @@ export interface ByteLog extends ReadableLog {
    */
   readonly history?: 'bounded' | 'kept';
   readonly shelf: SnapshotStore;
-  /** Appends a group of entries; resolves when they are durable. Rejects with `LogRefused` or `OutcomeUnknown`. */
-  append(bodies: readonly Uint8Array[], schema: WrittenSchema): Promise<void>;
+  /**
+   * Appends a group of entries; resolves when they are durable. Rejects with `LogRefused` or `OutcomeUnknown`.
+   *
+   * @param isAlone true if they did not have to wait for the previous append; a hint that a log may ignore
+   */
+  append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone?: boolean): Promise<void>;
   /**
    * Appends a group of entries before it returns; undefined if the log cannot do that. Throws what `append` rejects
    * with. A program calls either this method or `append`.

@@ -111,8 +111,8 @@ export class FileLog implements ByteLog {
     return this.#last.offset;
   }
 
-  append(bodies: readonly Uint8Array[], schema: WrittenSchema): Promise<void> {
-    const appended = runSteps(this.#append(this.#access, bodies, schema));
+  append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
+    const appended = runSteps(this.#append(this.#access, bodies, schema, isAlone));
     this.#running = appended.catch(() => undefined);
     return appended;
   }
@@ -169,7 +169,7 @@ export class FileLog implements ByteLog {
     return this.#closed;
   }
 
-  *#append(access: Access, bodies: readonly Uint8Array[], schema: WrittenSchema): Steps<void> {
+  *#append(access: Access, bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Steps<void> {
     this.#assertUsable();
     if (bodies.length === 0) return;
     checkBodies(bodies, this.head);
@@ -182,7 +182,7 @@ export class FileLog implements ByteLog {
     }
     const group = tail.encode(bodies);
     try {
-      yield* tail.write(group);
+      yield* tail.write(group, isAlone && this.#settings.blockingWrites);
     } catch (error) {
       this.#fail((yield* tail.undoWrite(error)) ? 'LogRefused' : 'OutcomeUnknown', error);
     }

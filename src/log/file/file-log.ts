@@ -27,8 +27,8 @@ export interface FileLogOptions {
   readonly fsync?: 'always' | 'never' | { readonly everyMs: number };
   /**
    * While a program does little else than commit one small transaction after the other to a fast disk, the log writes
-   * them without Node's thread pool, which is faster. If the disk stalls then, so does the event loop, for that one
-   * write. With `false`, it always uses the pool. No effect on stores with `sync: true`. Default: true.
+   * them without Node's thread pool, which is faster. If the disk stalls then, so does the event loop. With `false`,
+   * it always uses the pool. No effect on stores with `sync: true`. Default: true.
    */
   readonly blockingWrites?: boolean;
   /** The size at which a new file is started; 64 MiB by default. Old entries are removed a whole file at a time. */

@@ -89,15 +89,15 @@ export class AppendedLog implements Pick<ByteLog, 'caps' | 'append'> {
     return true;
   }
 
-  async #append(bodies: readonly Uint8Array[], schema: WrittenSchema): Promise<void> {
+  async #append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
     if (this.#isSync) this.#log.appendSync!(bodies, schema);
-    else await this.#log.append(bodies, schema);
+    else await this.#log.append(bodies, schema, isAlone);
   }
 
-  async append(bodies: readonly Uint8Array[], schema: WrittenSchema): Promise<void> {
+  async append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
     const next = this.#next;
     const at = next === undefined ? -1 : bodies.findIndex((body) => offsetOfBody(body) === next.offset);
-    if (next === undefined || at < 0) return this.#append(bodies, schema);
+    if (next === undefined || at < 0) return this.#append(bodies, schema, isAlone);
     if (at > 0) await this.#append(bodies.slice(0, at), schema);
     try {
       this.#files = await next.rewrite.commit(bodies[at]!, schema);

@@ -74,6 +74,8 @@ export class CommitQueue implements Committer {
   /** Called after each durable group. */
   onAppended: (batches: number, bytes: number) => void = () => {};
   #writing = false;
+  /** False if batches were waiting when the last append ended. */
+  #isAlone = true;
   /** Exclusive work that waits for the batches up to `after`, or runs. */
   #exclusive: { after: number; begin: () => void; cancel: (error: MemoirError) => void } | undefined;
   /** Resolves when the exclusive work that runs has ended. */
@@ -305,7 +307,7 @@ export class CommitQueue implements Committer {
     if (answered !== undefined) void this.#giveUpAfter(sharing!.timeoutMs, group, answered);
     try {
       const bodies = group.map(({ body }) => body);
-      await durableLog.append(bodies, group[0]!.written.schema);
+      await durableLog.append(bodies, group[0]!.written.schema, this.#isAlone);
     } catch (error) {
       this.#writing = false;
       this.#fail(group, error);
@@ -359,6 +361,7 @@ export class CommitQueue implements Committer {
     }
     this.#pending.splice(0, group.length);
     this.#pendingBytes -= size;
+    this.#isAlone = this.#pending.length === 0;
     feed.drain();
     // A subscriber that writes may still read the past of its batch.
     if (!feed.draining) retention.trim();

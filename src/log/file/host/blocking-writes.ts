@@ -1,5 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
 
+/** Not the import, which fake timers of tests replace: a commit would wait for them. */
+const nextTurn = setImmediate;
+
 /** Writes block only while they take less than this on average, in ms. On a slower disk, it would gain little. */
 const DURATION_MAX = 0.5;
 
@@ -9,12 +12,15 @@ const GAP_MAX = 0.25;
 /** The weight of the newest value in the averages. */
 const WEIGHT = 1 / 16;
 
-/** The average gap after a pause, or after a write that must not block. Some 35 writes follow before one does. */
+/** The average gap after a long pause, or after a write that must not block. Some 35 writes follow before one does. */
 const GAP_AT_START = 8 * GAP_MAX;
 
 /** After a turn of the event loop that was shorter than this, in ms, only one in so many writes waits for another. */
 const IDLE_TURN = 0.05;
 const WRITES_PER_IDLE_TURN = 4;
+
+/** Writes in progress, to any file. */
+let running = 0;
 
 /** A write in both forms. Each returns the number of bytes written. */
 export interface Write {
@@ -24,9 +30,9 @@ export interface Write {
 }
 
 /**
- * Chooses between Node's thread pool and the calling thread. The pool costs two wake-ups of a thread, which take half
- * as long as a synced write to a fast disk. So a write blocks if the program has been doing little else than waiting
- * for one quick write after the other. See ADR 018.
+ * Chooses between Node's thread pool and the calling thread, for the writes to a file. The pool costs two wake-ups of a
+ * thread, which take half as long as a synced write to a fast disk. So a write blocks if the program has been doing
+ * little else than waiting for one quick write to this file after the other. See ADR 018.
  */
 export class BlockingWrites {
   readonly #elapsed: () => number;
@@ -34,7 +40,6 @@ export class BlockingWrites {
   #duration = 0;
   #gap = GAP_AT_START;
   #lastEnd: number;
-  #running = 0;
   #writesBeforeTurn = 0;
 
   /** @param elapsed monotonic time in ms */
@@ -46,10 +51,10 @@ export class BlockingWrites {
   async run({ blocking, inPool }: Write): Promise<number> {
     const start = this.#elapsed();
     // Writes to several files are faster in the pool, where they overlap.
-    if (blocking === undefined || this.#running > 0) this.#gap = GAP_AT_START;
+    if (blocking === undefined || running > 0) this.#gap = GAP_AT_START;
     else this.#gap = Math.min(GAP_AT_START, average(this.#gap, start - this.#lastEnd));
     const blocks = blocking !== undefined && this.#duration < DURATION_MAX && this.#gap < GAP_MAX;
-    this.#running++;
+    running++;
     try {
       const count = blocks ? blocking() : await inPool();
       this.#lastEnd = this.#elapsed();
@@ -57,13 +62,13 @@ export class BlockingWrites {
       if (blocks && --this.#writesBeforeTurn <= 0) await this.#turn();
       return count;
     } finally {
-      this.#running--;
+      running--;
     }
   }
 
   /** Lets timers and I/O run. Transactions that arrive meanwhile form the next group. */
   async #turn(): Promise<void> {
-    await setImmediate();
+    await nextTurn();
     this.#writesBeforeTurn = this.#elapsed() - this.#lastEnd < IDLE_TURN ? WRITES_PER_IDLE_TURN : 1;
   }
 }

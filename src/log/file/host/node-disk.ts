@@ -21,9 +21,6 @@ import { flagsFor, isAt, nodeSyncDisk } from './node-sync-disk.js';
 /** Node rejects reads of more than 2^31 − 1 bytes. */
 const READ_MAX = 2 ** 30;
 
-/** One for all files, since they share the event loop. */
-const writes = new BlockingWrites(platform.elapsed);
-
 export const nodeDisk: Disk = {
   blocking: nodeSyncDisk,
   async makeDir(path) {
@@ -77,6 +74,7 @@ export const nodeDisk: Disk = {
 };
 
 function fileOf(handle: FileHandle): DiskFile {
+  const writes = new BlockingWrites(platform.elapsed);
   return {
     isAt: (path) => isAt(handle.fd, path),
     size: async () => (await handle.stat()).size,

@@ -25,28 +25,27 @@ const SPACE_BYTES_MAX = 2 ** 16;
 export class SegmentFile {
   readonly #file: DiskFile | SyncDiskFile;
   readonly #syncMarker: Uint8Array;
-  readonly #mayBlock: boolean;
   /** The size of the file if it has free space, or else 0. */
   #end = 0;
   /** The number of appends of one small entry since the last other one. */
   #singles = 0;
   #isDiskFull = false;
 
-  /** @param mayBlock whether writes over free space may block the event loop */
-  constructor(file: DiskFile | SyncDiskFile, syncMarker: Uint8Array, mayBlock: boolean) {
+  constructor(file: DiskFile | SyncDiskFile, syncMarker: Uint8Array) {
     this.#file = file;
     this.#syncMarker = syncMarker;
-    this.#mayBlock = mayBlock;
   }
 
   /**
    * Writes a block with this many entries at a position, where the entries before it end. Makes free space only where a
    * write also syncs, on Linux, since that is where it was measured to help.
+   *
+   * @param mayBlock whether a write over free space may block the event loop
    */
-  *append(block: Uint8Array, at: number, count: number): Steps<void> {
+  *append(block: Uint8Array, at: number, count: number, mayBlock: boolean): Steps<void> {
     this.#singles = count === 1 && block.length <= SINGLE_BYTES_MAX ? this.#singles + 1 : 0;
     const canOverwrite = this.#singles > SINGLE_APPENDS && !this.#isDiskFull && this.#file.writesThrough === true;
-    if (canOverwrite && (yield* this.#overwrite(block, at))) return;
+    if (canOverwrite && (yield* this.#overwrite(block, at, mayBlock))) return;
     // Several entries are not written over free space: a power cut could lose the first and keep the last, which would
     // look like damage.
     if (this.#end > at) yield* settled(this.#file.truncate(at));
@@ -55,7 +54,7 @@ export class SegmentFile {
   }
 
   /** Writes a block and the head of the free space after it. Returns false if the disk has no room for free space. */
-  *#overwrite(block: Uint8Array, at: number): Steps<boolean> {
+  *#overwrite(block: Uint8Array, at: number, mayBlock: boolean): Steps<boolean> {
     const to = at + block.length;
     const isEnough = this.#end - to >= FREE_SPACE_BYTES_MIN;
     const space = Math.max(FREE_SPACE_BYTES_MIN, Math.min(SPACE_BYTES_MAX, Math.floor(to * SPACE_SHARE)));
@@ -67,7 +66,7 @@ export class SegmentFile {
     if (!isEnough) bytes.set(this.#syncMarker, bytes.length - this.#syncMarker.length);
     this.#end = 0;
     try {
-      yield* writeSteps(this.#file, bytes, at, this.#mayBlock);
+      yield* writeSteps(this.#file, bytes, at, mayBlock);
     } catch (error) {
       if (isEnough || !isNoSpace(error)) throw error;
       this.#isDiskFull = true;

@@ -3,7 +3,7 @@ import { beginBlock, BLOCK_OVERHEAD_BYTES_MAX } from '../../../codecs/bytes/avro
 import { DIGEST_BYTES, equalBytes, FRAME_OVERHEAD_BYTES, writeFrame, type Digest } from '../../format/frame.js';
 import { settled, type Steps } from '../../../platform/steps.js';
 import { hasCode, type Disk, type DiskFile, type SyncDisk, type SyncDiskFile } from '../host/disk.js';
-import type { FileLogSettings } from '../file-log-settings.js';
+import type { Host } from '../host/host.js';
 import type { DurationHistogram } from '../../../platform/duration-histogram.js';
 import { platform } from '../../../platform/platform.js';
 import { HashChain, type EntryRef } from './hash-chain.js';
@@ -38,7 +38,7 @@ export class SegmentWriter {
   private constructor(
     segment: Segment,
     path: string,
-    { host, blockingWrites }: FileLogSettings,
+    host: Host,
     syncs: DurationHistogram,
     disk: Disk | SyncDisk,
     file: DiskFile | SyncDiskFile,
@@ -49,20 +49,20 @@ export class SegmentWriter {
     this.path = path;
     this.#disk = disk;
     this.#file = file;
-    this.#blocks = new SegmentFile(file, segment.header.syncMarker, blockingWrites);
+    this.#blocks = new SegmentFile(file, segment.header.syncMarker);
     this.#inode = inode;
     this.#digest = host.digest;
     this.#salt = saltFor(segment.header, host);
   }
 
-  /** @param disk that of the host, or its blocking one @param syncs gets the duration of each sync */
+  /** @param disk that of `host`, or its blocking one @param syncs gets the duration of each sync */
   static *open(
-    settings: FileLogSettings,
+    { host, dir }: { readonly host: Host; readonly dir: string },
     disk: Disk | SyncDisk,
     segment: Segment,
     syncs: DurationHistogram,
   ): Steps<SegmentWriter> {
-    const path = `${settings.dir}/${segment.name}`;
+    const path = `${dir}/${segment.name}`;
     const file = yield* settled(disk.open(path, 'change', segment.header.policy === 'always'));
     let inode: string | undefined;
     try {
@@ -70,7 +70,7 @@ export class SegmentWriter {
     } catch {
       // It is gone already: the first append finds that out.
     }
-    return new SegmentWriter(segment, path, settings, syncs, disk, file, inode);
+    return new SegmentWriter(segment, path, host, syncs, disk, file, inode);
   }
 
   /** Encodes entries that follow the newest one. */
@@ -79,9 +79,9 @@ export class SegmentWriter {
   }
 
   /** Writes entries. They are durable only after `sync`. */
-  *write({ block, count }: Group): Steps<void> {
+  *write({ block, count }: Group, mayBlock: boolean): Steps<void> {
     const start = platform.elapsed();
-    yield* this.#blocks.append(block, this.segment.size, count);
+    yield* this.#blocks.append(block, this.segment.size, count, mayBlock);
     if (this.#file.writesThrough === true) this.#syncs.record(platform.elapsed() - start);
   }
 

@@ -1,6 +1,8 @@
 import { mkdtempSync, rmSync, writeSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import timers from 'node:timers/promises';
 
 import * as t from 'io-ts';
 import { openStore, table } from 'memoir';
@@ -20,10 +22,14 @@ beforeEach(() => {
   vi.spyOn(performance, 'now').mockReturnValue(performance.now());
 });
 afterEach(() => {
-  vi.useRealTimers();
-  vi.restoreAllMocks();
+  restoreMocks();
   rmSync(dir, { recursive: true });
 });
+
+function restoreMocks() {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
+}
 
 /** A store on the real disk that counts the writes to its log, and those that were done when the call returned. */
 async function open(options: Partial<FileLogOptions> = {}) {
@@ -77,11 +83,29 @@ it('writers that join a single one from other events share its writes', async ()
   expect(counts.writes).toBeLessThan(50);
 });
 
+it('two writers that take turns do not block, although each write has one transaction', async () => {
+  const { store, counts, commit } = await open();
+  await commit(1);
+  counts.writes = 0;
+  let last = commit(1);
+  for (let i = 0; i < 200; i++) {
+    while (counts.writes <= i) await Promise.resolve();
+    const next = commit(1);
+    await last;
+    last = next;
+  }
+  await last;
+  await store.close();
+  expect(counts.blocked).toBe(0);
+});
+
 it('a single writer goes on while a test has replaced the timers', async () => {
   const { store, commit } = await open();
-  vi.useFakeTimers({ toFake: ['setImmediate', 'setTimeout'] });
+  // As `mock.timers` of node:test does.
+  vi.spyOn(timers, 'setImmediate').mockReturnValue(new Promise<never>(() => {}));
+  syncBuiltinESMExports();
   await commit(300);
-  vi.useRealTimers();
+  restoreMocks();
   await store.close();
   expect(store.head).toBe(300);
 });

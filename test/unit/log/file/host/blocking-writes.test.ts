@@ -65,14 +65,22 @@ describe('a write', () => {
     expect(blocked.at(-1)).toBe(true);
   });
 
-  it('does not block while another one is in progress', async () => {
-    const { writes, write } = writer();
+  it('does not block while another file is being written', async () => {
+    const [{ writes }, { write }] = [writer(), writer()];
     let end!: (count: number) => void;
     const other = writes.run({ blocking: undefined, inPool: () => new Promise((resolve) => (end = resolve)) });
     expect(await write(100)).not.toContain(true);
     end(1);
     await other;
     expect(await write(100)).toContain(true);
+  });
+
+  it('does not block because another file is fast', async () => {
+    const [fast, slow] = [writer(), writer()];
+    for (let i = 0; i < 10; i++) {
+      expect(await fast.write(100)).toContain(true);
+      expect(await slow.write(1, { ms: 20 })).toEqual([false]);
+    }
   });
 
   it('rejects with the error of a blocking call, and later ones go on', async () => {
