@@ -67,6 +67,9 @@ async function verify(peer: string, dir: string, rows: number): Promise<void> {
 async function commits({ peer, fsync, writers, seconds, rows, lockstep = false }: DurableOrder): Promise<Measured> {
   const kind = kindOf(peer);
   const all = rowsFrom(0, rows);
+  const turn = lockstep ? waitForTurn : () => {};
+  // Alone, or it would get too few commits done.
+  turn('warm-up');
   // Twice, since V8 compiles some functions again when a program opens its second store.
   for (const sync of ['never', fsync] as const) {
     const warm = await kind.open(fresh(), sync);
@@ -74,17 +77,18 @@ async function commits({ peer, fsync, writers, seconds, rows, lockstep = false }
     await warm.close();
     warmedUp.push(warm);
   }
+  turn('warm-up');
   const dir = fresh();
   const store = await kind.open(dir, fsync);
   collect();
   const slices = lockstep ? SLICES : 1;
   let [done, ms] = [0, 0];
   for (let slice = 0; slice < slices; slice++) {
-    if (lockstep) waitForTurn('commits');
+    turn('commits');
     const begin = performance.now();
     done = await commit(store, all, writers, (seconds * 1000) / slices, done);
     ms += performance.now() - begin;
-    if (lockstep) waitForTurn('commits');
+    turn('commits');
   }
   await store.close();
   await verify(peer, dir, done);
