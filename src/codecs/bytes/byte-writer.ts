@@ -82,12 +82,13 @@ export class ByteWriter {
     }
     // Zig-zag doubles the value, which may exceed 2^53 and lose precision; so the lowest bits are split off first.
     const negative = value < 0;
-    let rest = negative ? -(value + 1) : value;
-    let low = (rest % 64) * 2 + (negative ? 1 : 0);
-    rest = Math.floor(rest / 64);
+    const magnitude = negative ? -(value + 1) : value;
+    // `&` has the lowest bits of any safe integer. `%` of a large one is a call.
+    let low = (magnitude & 63) * 2 + (negative ? 1 : 0);
+    let rest = Math.floor(magnitude / 64);
     while (rest > 0) {
       this.bytes[this.at++] = low | 0x80;
-      low = rest % 128;
+      low = rest & 127;
       rest = Math.floor(rest / 128);
     }
     this.bytes[this.at++] = low;
