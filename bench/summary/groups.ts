@@ -35,12 +35,12 @@ export interface Sizes {
   readonly many: number;
   /** Rows of the folder that is opened. */
   readonly reopened: number;
-  /** Duration of the commits. */
+  /** Duration of the commits, as in `bench:durable`. The first second of an empty store is not typical. */
   readonly seconds: number;
   readonly smoke: boolean;
 }
 
-export const SIZES: Sizes = { few: 100_000, many: 1_000_000, reopened: 1_000_000, seconds: 1, smoke: false };
+export const SIZES: Sizes = { few: 100_000, many: 1_000_000, reopened: 1_000_000, seconds: 3, smoke: false };
 export const SMOKE: Sizes = { few: 1000, many: 1000, reopened: 2000, seconds: 0.01, smoke: true };
 
 const ROUNDS = 9;
@@ -48,9 +48,9 @@ const ROUNDS = 9;
 /** All groups in the order of execution. The last one has the longest rounds. */
 export function groupsOf(sizes: Sizes): Readonly<Record<GroupName, Group>> {
   return {
-    few: inMemory(sizes.few, 50),
-    single: commits(1, 45, sizes),
-    concurrent: commits(64, 75, sizes),
+    few: inMemory(sizes.few, 80),
+    single: commits(1, 70, sizes),
+    concurrent: commits(64, 100, sizes),
     reopening: reopening(sizes),
     live: {
       title: 'live queries',
@@ -58,7 +58,7 @@ export function groupsOf(sizes: Sizes): Readonly<Record<GroupName, Group>> {
       seconds: 10,
       measure: () => [{ ms: launch('live', casesOf(sizes.smoke).affected).figures['ns']! / 1e6 }],
     },
-    many: inMemory(sizes.many, 330),
+    many: inMemory(sizes.many, 255),
   };
 }
 
@@ -82,7 +82,7 @@ function inMemory(rows: number, seconds: number): Group {
 }
 
 function commits(writers: number, seconds: number, sizes: Sizes): Group {
-  const rows = Math.ceil(sizes.seconds * 200_000); // more than memoir commits in this time
+  const rows = Math.ceil(sizes.seconds * 100_000); // more than memoir commits in this time
   const base = { part: 'commits', fsync: 'always', writers, seconds: sizes.seconds, rows, suffix: 0, heap: 2048 };
   return {
     title: `commits, ${writers} in flight`,
@@ -102,7 +102,7 @@ function reopening({ reopened: rows }: Sizes): Group {
   return {
     title: `opening ${rows.toLocaleString('en')} rows`,
     rounds: 5,
-    seconds: 60,
+    seconds: 55,
     prepare: (peer) => void launch('summary', { part: 'fill', peer, rows, heap }),
     measure: (peers) =>
       peers.map((peer) => {
