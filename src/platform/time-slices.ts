@@ -32,6 +32,22 @@ export function fairScheduler(
   return { elapsed, pause: shared };
 }
 
+/**
+ * A scheduler that skips pauses, so that work in short slices does not starve on a busy event loop. After a pause, the
+ * work goes on for a third of its length, but not for more than `maxMs`.
+ */
+export function proportionalScheduler({ elapsed, pause }: Scheduler, maxMs: number): Scheduler {
+  let until = -Infinity;
+  const pauseIfDue = async (): Promise<void> => {
+    const start = elapsed();
+    if (start < until) return;
+    await pause();
+    const end = elapsed();
+    until = end + Math.min(maxMs, (end - start) / 3);
+  };
+  return { elapsed, pause: pauseIfDue };
+}
+
 /** The most steps between two readings of the clock. */
 const STEPS_PER_READING = 8;
 

@@ -1,6 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
+import { proportionalScheduler } from '../../platform/time-slices.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { ByteLog } from '../../log/byte-log.js';
@@ -37,6 +38,13 @@ type Thrown = { readonly error: unknown };
 
 /** Snapshots kept beside the log: if the newest is damaged, the one before it is used. */
 const SNAPSHOTS_KEPT = 2;
+
+/**
+ * The slices in which they are encoded, in ms. Short ones mostly fit into the time that a group of transactions waits
+ * for the disk. They are joined to longer ones if the event loop is busy.
+ */
+const SLICE_MS = 1.5;
+const BUSY_SLICE_MS = 3;
 
 /** Commits to a log outside the process: a transaction is over when that log has its batch. */
 export class DurableWriter implements StoreWriter {
@@ -177,10 +185,14 @@ export class DurableWriter implements StoreWriter {
 
   async #save(): Promise<number> {
     const { shelf } = this.#durableLog;
-    const snapshot = takeSnapshot(this.#parts, 'the snapshot beside the log');
+    const snapshot = takeSnapshot(
+      this.#parts,
+      'the snapshot beside the log',
+      proportionalScheduler(platform, BUSY_SLICE_MS),
+    );
     this.#saving = snapshot;
     try {
-      await shelf.save(snapshot.offset, this.#schedule.measure(snapshot.chunks()));
+      await shelf.save(snapshot.offset, this.#schedule.measure(snapshot.chunks({ sliceMs: SLICE_MS })));
     } catch (error) {
       if (this.#saving !== snapshot) return this.#save();
       throw error;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { backgroundTurn, inSlices } from '../../../src/platform/time-slices.js';
+import { backgroundTurn, inSlices, proportionalScheduler } from '../../../src/platform/time-slices.js';
 
 const SLICE_MS = 8;
 
@@ -70,5 +70,26 @@ describe('backgroundTurn', () => {
     expect(await turnsTaken()).toBe(16);
     await task.return();
     expect(await turnsTaken()).toBe(1);
+  });
+});
+
+describe('proportionalScheduler', () => {
+  it.each([
+    [0.1, 1],
+    [6, 2],
+    [1000, 3],
+  ])('with pauses of %d ms, lets slices of 1 ms run for %d ms', async (pauseMs, workMs) => {
+    let [now, pauses] = [0, 0];
+    const pause = () => {
+      now += pauseMs;
+      pauses++;
+      return Promise.resolve();
+    };
+    const scheduler = proportionalScheduler({ elapsed: () => now, pause }, 3);
+    for (let slice = 0; slice < 60; slice++) {
+      now++;
+      await scheduler.pause();
+    }
+    expect(pauses).toBe(60 / workMs);
   });
 });

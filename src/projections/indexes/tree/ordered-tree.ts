@@ -13,8 +13,8 @@ import { bulkLoad, type EntryOrder } from './bulk-load.js';
 import { EntryBuffer } from './entry-buffer.js';
 import { sortEntries, type TieBreaker } from './sort-entries.js';
 
-/** From this number on, pending entries are inserted in idle time. */
-const PENDING_MANY = 2048;
+/** From this number on, pending entries are inserted in idle time. That takes about as long as a sync of a disk. */
+const PENDING_MANY = 512;
 
 /** Most entries that may be pending after a transaction: inserting them takes the first reader up to 5 ms … */
 const PENDING_MAX = 8192;
