@@ -6,6 +6,7 @@ import { inFolder } from '../durable/folder.js';
 import { installCommand, isInstalled, versionsOf } from '../durable/prepare.js';
 import { shownOrigin } from '../harness/figures.js';
 import { build, originOf, ROOT, save } from '../harness/launch.js';
+import { watchSteal } from '../harness/steal.js';
 import { listOf, wholeOf } from '../peers/options.js';
 import { buildMemdb, hasMemdb, hasMsgpack, INSTALL_GO, versionsOf as versionsInMemory } from '../peers/prepare.js';
 import { groupsOf, SIZES, SMOKE, type Group, type GroupName, type Times } from './groups.js';
@@ -93,6 +94,7 @@ async function main(): Promise<void> {
     ...(stores.includes(GO) && versionsInMemory([GO])),
   });
   const samples: Partial<Record<GroupName, Samples>> = {};
+  const stealSoFar = watchSteal();
   await inFolder(resolve(values.dir ?? join(ROOT, 'bench/results')), async () => {
     const groups = (Object.entries(groupsOf(sizes)) as [GroupName, Group][])
       .map(([name, group]) => ({ name, group, own: runnable.filter((line) => line.group === name) }))
@@ -108,12 +110,15 @@ async function main(): Promise<void> {
       }
     }
   });
-  console.error(save({ bench: 'summary', smoke, ...origin, samples }));
+  const steal = stealSoFar();
+  const results = { bench: 'summary', smoke, ...origin, steal, samples };
+  console.error(save(results));
 
   const versions = stores.map((name) => `${name} ${origin.versions[name]}`);
   const about = [
     'Results are medians of the ratios within each round [95 % interval]. * A time, less is better.',
     `Measured on ${[shownOrigin(origin), ...versions].join(', ')}.`,
+    ...(steal > 0 ? [`Steal time: ${(100 * steal).toFixed(1)} %.`] : []),
   ].join(' ');
   console.log([report(lines, samples, missing), about, ...(load > 1 ? [busy] : []), ...hints].join('\n\n'));
 }
