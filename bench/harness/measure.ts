@@ -4,15 +4,22 @@ export interface Measured {
   readonly series?: Readonly<Record<string, readonly number[]>>;
 }
 
-/** How long V8 frees memory in other threads after a collection, in ms. In Go, `runtime.GC` waits for that. */
-const SWEEP_MS = 50;
+/** V8 frees memory in other threads after a collection. It has ended when they use hardly any of such a pause. */
+const PAUSE_MS = 50;
+const IDLE_MS = 2;
+const PAUSES_MAX = 100;
 const sleeper = new Int32Array(new SharedArrayBuffer(4));
 
-/** Runs a full garbage collection to its end. The process needs `--expose-gc`. */
+/** Runs a full garbage collection to its end, as `runtime.GC` does in Go. The process needs `--expose-gc`. */
 export function collect(): void {
   globalThis.gc!();
   globalThis.gc!();
-  Atomics.wait(sleeper, 0, 0, SWEEP_MS);
+  for (let pause = 0; pause < PAUSES_MAX; pause++) {
+    const before = process.cpuUsage();
+    Atomics.wait(sleeper, 0, 0, PAUSE_MS);
+    const { user, system } = process.cpuUsage(before);
+    if ((user + system) / 1000 < IDLE_MS) return;
+  }
 }
 
 /** Collects young objects, so that the next measurement does not include garbage of the previous one. */
