@@ -81,15 +81,19 @@ export function driverCommand(bench: string, order: Order): Command {
 
 /** Runs the driver of a benchmark in a new process. */
 export function launch(bench: string, order: Order): Measured {
-  const { name, program, args } = driverCommand(bench, order);
+  return runCommand(driverCommand(bench, order), TIMEOUT) as Measured;
+}
+
+/** Runs a command to its end, and returns the JSON that it prints. @param timeout in ms */
+export function runCommand({ name, program, args }: Command, timeout: number): unknown {
   const { status, signal, stdout } = spawnSync(program, args, {
     cwd: ROOT,
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'inherit'],
-    timeout: TIMEOUT,
+    timeout,
   });
   if (status !== 0) throw new Error(`${name} exited with ${status ?? signal ?? 'no status'}`);
-  return JSON.parse(stdout) as Measured;
+  return JSON.parse(stdout);
 }
 
 /** Runs a job in a new process, and prints how long it took. */

@@ -1,8 +1,7 @@
-import { spawnSync } from 'node:child_process';
-
+import { runCommand } from '../harness/launch.js';
 import type { Command } from '../harness/lockstep.js';
 import type { Order } from './driver.js';
-import { DRIVER, GO_HARNESS, ROOT } from './places.js';
+import { DRIVER, GO_HARNESS } from './places.js';
 import { isGo } from './prepare.js';
 import type { Measured } from './workload.js';
 
@@ -26,13 +25,5 @@ export function peerCommand(order: Order): Command {
 
 /** Runs a peer once, in a new process. */
 export function measure(order: Order): Measured {
-  const { name, program, args } = peerCommand(order);
-  const { status, signal, stdout } = spawnSync(program, args, {
-    cwd: ROOT,
-    encoding: 'utf8',
-    stdio: ['ignore', 'pipe', 'inherit'],
-    timeout: TIMEOUT,
-  });
-  if (status !== 0) throw new Error(`${name} exited with ${status ?? signal ?? 'no status'}`);
-  return JSON.parse(stdout) as Measured;
+  return runCommand(peerCommand(order), TIMEOUT) as Measured;
 }
