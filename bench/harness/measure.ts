@@ -4,7 +4,7 @@ export interface Measured {
   readonly series?: Readonly<Record<string, readonly number[]>>;
 }
 
-/** V8 frees memory in other threads after a collection. It has ended when they use hardly any of such a pause. */
+/** V8 sweeps in other threads after a collection. They are done when they use less than `IDLE_MS` of a pause. */
 const PAUSE_MS = 50;
 const IDLE_MS = 2;
 const PAUSES_MAX = 100;

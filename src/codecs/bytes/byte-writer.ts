@@ -83,7 +83,7 @@ export class ByteWriter {
     // Zig-zag doubles the value, which may exceed 2^53 and lose precision; so the lowest bits are split off first.
     const negative = value < 0;
     const magnitude = negative ? -(value + 1) : value;
-    // `&` has the lowest bits of any safe integer. `%` of a large one is a call.
+    // `&` gives the lowest bits of any safe integer, and is faster than `%` on large ones.
     let low = (magnitude & 63) * 2 + (negative ? 1 : 0);
     let rest = Math.floor(magnitude / 64);
     while (rest > 0) {

@@ -40,8 +40,8 @@ type Thrown = { readonly error: unknown };
 const SNAPSHOTS_KEPT = 2;
 
 /**
- * The slices in which they are encoded, in ms. Short ones mostly fit into the time that a group of transactions waits
- * for the disk. They are joined to longer ones if the event loop is busy.
+ * Length of a time slice for encoding a snapshot, in ms. A short slice mostly fits into the time that a group of
+ * transactions waits for the disk. On a busy event loop, slices are merged up to `BUSY_SLICE_MS`.
  */
 const SLICE_MS = 1.5;
 const BUSY_SLICE_MS = 3;

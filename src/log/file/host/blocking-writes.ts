@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 
-/** Not the import, which fake timers of tests replace: a commit would wait for them. */
+/** Captured at load: a test's fake timers can replace the import, and a commit would then wait for them. */
 const nextTurn = setImmediate;
 
 /** Writes block only while they take less than this on average, in ms. On a slower disk, it would gain little. */
@@ -15,7 +15,7 @@ const WEIGHT = 1 / 16;
 /** The average gap after a long pause, or after a write that must not block. Some 35 writes follow before one does. */
 const GAP_AT_START = 8 * GAP_MAX;
 
-/** After a turn of the event loop that was shorter than this, in ms, only one in so many writes waits for another. */
+/** After a turn of the event loop that was shorter than this, in ms, the loop is idle, and needs fewer turns. */
 const IDLE_TURN = 0.05;
 const WRITES_PER_IDLE_TURN = 4;
 

@@ -84,7 +84,7 @@ export interface DiskFile {
   /**
    * Writes at position `at`; returns how many bytes were written, which may be fewer than given.
    *
-   * @param mayBlock allows to write before the call returns, if that is faster; a disk may ignore it
+   * @param mayBlock allows a synchronous write, if that is faster; a disk may ignore it
    */
   write(bytes: Uint8Array, at: number, mayBlock?: boolean): Promise<number>;
   truncate(size: number): Promise<void>;
