@@ -15,6 +15,8 @@ export type DiskFault = 'crash' | 'EIO' | 'ENODATA' | 'ENOSPC' | 'short' | 'flip
 /** Returns the fault of a call, given its number from 0, its method and its path. */
 export type FaultPlan = (call: number, name: string, path: string) => DiskFault | undefined;
 
+export const SECTOR = 512;
+
 /** Thrown by all calls after a crash. */
 export class MachineDown extends Error {}
 
@@ -46,6 +48,8 @@ export interface Survival {
   readonly names: number;
   /** The number of unsynced bytes of each file, in the order in which they were written. */
   readonly bytes: number;
+  /** Of each write that begins within a file, the sectors that are lost anyway: a bit for each, lowest first. */
+  readonly lostSectors?: number;
 }
 
 /** The number of files created on all disks. A file keeps its id after a crash, and when its content is replaced. */
@@ -83,7 +87,9 @@ export class SimulatedDisk implements Disk {
   afterCrash(survival: Survival): SimulatedDisk {
     const names = new Map(this.#durable);
     for (const change of this.#directoryChanges.slice(0, survival.names)) applyDirectoryChange(names, change);
-    return diskOf(names, (inode) => newInode(bytesAfterCrash(inode, survival.bytes).slice(), inode.id));
+    return diskOf(names, (inode) =>
+      newInode(bytesAfterCrash(inode, survival.bytes, survival.lostSectors).slice(), inode.id),
+    );
   }
 
   /** This disk, without faults, after only the process was killed: all written data remains. */
@@ -337,15 +343,26 @@ function write(inode: Inode, change: Change): void {
 }
 
 /** The durable bytes of a file, and the first `count` unsynced ones. */
-function bytesAfterCrash(inode: Inode, count: number): Uint8Array {
+function bytesAfterCrash(inode: Inode, count: number, lostSectors = 0): Uint8Array {
   let bytes = inode.durable;
   let left = count;
   for (const change of inode.unsynced) {
     if (left <= 0) break;
+    const old = bytes;
     bytes = withChange(bytes, 'size' in change ? change : { at: change.at, bytes: change.bytes.slice(0, left) });
+    if ('at' in change && change.at < old.length) revertSectors(bytes, old, change.at, lostSectors);
     left -= sizeOf(change);
   }
   return bytes;
+}
+
+/** Gives sectors from a position on their old bytes, which are zeros beyond the old end. @param lost a bit for each */
+export function revertSectors(bytes: Uint8Array, old: Uint8Array, from: number, lost: number): void {
+  for (let at = from - (from % SECTOR), bits = lost; bits > 0; at += SECTOR, bits >>= 1) {
+    if ((bits & 1) === 0) continue;
+    const sector = bytes.subarray(at, at + SECTOR).fill(0);
+    sector.set(old.subarray(at, at + sector.length));
+  }
 }
 
 /** A truncation counts as one byte, so that a crash can lose it separately. */

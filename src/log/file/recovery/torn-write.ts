@@ -5,9 +5,11 @@ import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { findFrame, type Digest } from '../../format/frame.js';
 import { readRange } from '../files/atomic-write.js';
 import type { DiskFile } from '../host/disk.js';
+import { isFreeSpace } from '../segments/free-space.js';
 import { HashChain, type EntryRef } from '../segments/hash-chain.js';
 import { SegmentError } from '../segments/segment-reader.js';
 import type { Segment } from '../segments/segment.js';
+import { hasUnwrittenSector, isOneAppend } from './torn-group.js';
 
 /** The complete entries of an incomplete block. */
 interface Salvaged {
@@ -32,27 +34,34 @@ export function salvageEntries(bytes: Uint8Array, chain: HashChain, sync: Uint8A
   return { block: to.since(0), at };
 }
 
-/**
- * Recovers the complete entries of an interrupted append. Returns undefined if a valid entry follows the torn one: then
- * more than one append is broken, and the file is damaged.
- */
-export function recoverTornWrite(
-  bytes: Uint8Array,
-  before: EntryRef,
-  sync: Uint8Array,
-  digest: Digest,
-): { readonly block: Uint8Array; readonly last: EntryRef } | undefined {
+/** What the bytes after the last complete block of a segment turn out to be. */
+export type TailFinding =
+  /** An interrupted append, with its complete entries up to the first incomplete one. */
+  | { readonly kind: 'torn'; readonly block: Uint8Array; readonly last: EntryRef }
+  /** Later appends follow zeros. It is damage, or the file was copied while the zeros were being overwritten. */
+  | { readonly kind: 'hole' }
+  | { readonly kind: 'damage' };
+
+/** Tells an interrupted append from damage, by the valid entries that follow the invalid one. */
+export function examineTail(bytes: Uint8Array, { size, last: before, header }: Segment, digest: Digest): TailFinding {
+  const tail = { bytes, position: size, syncMarker: header.syncMarker };
   const last = new HashChain(before, digest);
-  const { block, at } = salvageEntries(bytes, last, sync);
-  return findFrame(bytes, at, last.offset) === undefined ? { block, last } : undefined;
+  const { block, at } = salvageEntries(bytes, last, header.syncMarker);
+  // Without a valid entry, the count and size before it may be invalid, too, or still be those of free space.
+  const from = block.length === 0 ? 0 : at;
+  const after = from === 0 && bytes[0] === 0 ? last.offset + 1 : last.offset;
+  if (isOneAppend(tail, from, after)) return { kind: 'torn', block, last };
+  return { kind: hasUnwrittenSector(tail, from, findFrame(bytes, from, after)!.at) ? 'hole' : 'damage' };
 }
 
 /**
- * Throws if the free space after a segment's entries holds later ones, since those between them are then damaged. An
- * interrupted append can leave the next entry there, without its block. @throws SegmentError
+ * Throws if the free space after a segment's entries holds later ones than the next, which an interrupted append can
+ * leave there without its block. @throws SegmentError
  */
 export async function checkFreeSpace(file: DiskFile, { size, last }: Segment, to: number): Promise<void> {
   const rest = await readRange(file, size, to);
+  // A running writer has appended since.
+  if (!isFreeSpace(rest, 0)) return;
   if (findFrame(rest, 0, last.offset + 1) !== undefined) throw new SegmentError('lacks entries', size);
 }
 

@@ -9,8 +9,13 @@
 
 const MARK = Uint8Array.of(0, ...Array.from({ length: 14 }, () => 0x80), 0);
 
+/** The smallest unit that disks write. Free space ends where a sector does. */
+export const SECTOR_BYTES = 512;
+/** The largest block that is written over free space. With larger ones, it costs too much to write all bytes twice. */
+export const OVERWRITE_BYTES_MAX = 2 ** 15;
+
 /** The size of the sync marker at its end. */
-const SYNC_BYTES = 16;
+export const SYNC_BYTES = 16;
 /** The bytes at the beginning that identify free space, at most: count, size and `MARK`. */
 export const FREE_SPACE_HEAD_BYTES = 6 + MARK.length;
 export const FREE_SPACE_BYTES_MIN = FREE_SPACE_HEAD_BYTES + SYNC_BYTES;
@@ -32,4 +37,11 @@ export function isFreeSpace(bytes: Uint8Array, at: number): boolean {
   let from = at + 1;
   while (bytes[from]! >= 0x80) from++;
   return MARK.every((byte, i) => bytes[from + 1 + i] === byte);
+}
+
+/** Whether free space of some length has this byte at this distance from its beginning, before its sync marker. */
+export function canBeInFreeSpace(byte: number, at: number): boolean {
+  if (at === 0 || at >= FREE_SPACE_HEAD_BYTES) return byte === 0;
+  // The others depend on the length.
+  return at < 7 || at > 19 || byte === 0x80;
 }

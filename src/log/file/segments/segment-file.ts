@@ -1,7 +1,14 @@
 import { settled, type Steps } from '../../../platform/steps.js';
 import { writeSteps } from '../files/atomic-write.js';
 import { hasCode, type DiskFile, type SyncDiskFile } from '../host/disk.js';
-import { FREE_SPACE_BYTES_MIN, FREE_SPACE_HEAD_BYTES, freeSpaceHead, isFreeSpace } from './free-space.js';
+import {
+  FREE_SPACE_BYTES_MIN,
+  FREE_SPACE_HEAD_BYTES,
+  freeSpaceHead,
+  isFreeSpace,
+  OVERWRITE_BYTES_MAX,
+  SECTOR_BYTES,
+} from './free-space.js';
 
 /** Errors of a write that found no room for the bytes. */
 const NO_SPACE = ['ENOSPC', 'EDQUOT', 'EFBIG'];
@@ -10,16 +17,12 @@ export function isNoSpace(error: unknown): boolean {
   return NO_SPACE.some((code) => hasCode(error, code));
 }
 
-/**
- * Free space is made after this many appends of one entry of at most this size. With more or larger ones, syncs matter
- * less than the bytes that are written twice.
- */
-const SINGLE_APPENDS = 4;
-const SINGLE_BYTES_MAX = 2 ** 14;
+/** Free space is made after this many small blocks in a row. */
+const SMALL_BLOCKS = 4;
 
-/** New free space has this share of the segment, and at most this many bytes. */
+/** New free space has this share of the small blocks in a row before it, so that little is wasted, up to a limit. */
 const SPACE_SHARE = 1 / 4;
-const SPACE_BYTES_MAX = 2 ** 16;
+const SPACE_BYTES_MAX = 2 ** 18;
 
 /** Writes blocks to the end of a segment, over free space if there is some. */
 export class SegmentFile {
@@ -27,8 +30,9 @@ export class SegmentFile {
   readonly #syncMarker: Uint8Array;
   /** The size of the file if it has free space, or else 0. */
   #end = 0;
-  /** The number of appends of one small entry since the last other one. */
-  #singles = 0;
+  /** The small blocks since the last large one, and their size. */
+  #smallBlocks = 0;
+  #smallBytes = 0;
   #isDiskFull = false;
 
   constructor(file: DiskFile | SyncDiskFile, syncMarker: Uint8Array) {
@@ -37,17 +41,17 @@ export class SegmentFile {
   }
 
   /**
-   * Writes a block with this many entries at a position, where the entries before it end. Makes free space only where a
-   * write also syncs, on Linux, since that is where it was measured to help.
+   * Writes a block at a position, where the entries before it end. Makes free space only where a write also syncs, on
+   * Linux, since that is where it was measured to help.
    *
    * @param mayBlock whether a write over free space may block the event loop
    */
-  *append(block: Uint8Array, at: number, count: number, mayBlock: boolean): Steps<void> {
-    this.#singles = count === 1 && block.length <= SINGLE_BYTES_MAX ? this.#singles + 1 : 0;
-    const canOverwrite = this.#singles > SINGLE_APPENDS && !this.#isDiskFull && this.#file.writesThrough === true;
+  *append(block: Uint8Array, at: number, mayBlock: boolean): Steps<void> {
+    const isSmall = block.length <= OVERWRITE_BYTES_MAX;
+    this.#smallBlocks = isSmall ? this.#smallBlocks + 1 : 0;
+    this.#smallBytes = isSmall ? this.#smallBytes + block.length : 0;
+    const canOverwrite = this.#smallBlocks > SMALL_BLOCKS && !this.#isDiskFull && this.#file.writesThrough === true;
     if (canOverwrite && (yield* this.#overwrite(block, at, mayBlock))) return;
-    // Several entries are not written over free space: a power cut could lose the first and keep the last, which would
-    // look like damage.
     if (this.#end > at) yield* settled(this.#file.truncate(at));
     this.#end = 0;
     yield* writeSteps(this.#file, block, at);
@@ -57,8 +61,8 @@ export class SegmentFile {
   *#overwrite(block: Uint8Array, at: number, mayBlock: boolean): Steps<boolean> {
     const to = at + block.length;
     const isEnough = this.#end - to >= FREE_SPACE_BYTES_MIN;
-    const space = Math.max(FREE_SPACE_BYTES_MIN, Math.min(SPACE_BYTES_MAX, Math.floor(to * SPACE_SHARE)));
-    const end = isEnough ? this.#end : to + space;
+    const space = Math.max(FREE_SPACE_BYTES_MIN, Math.min(SPACE_BYTES_MAX, this.#smallBytes * SPACE_SHARE));
+    const end = isEnough ? this.#end : Math.ceil((to + space) / SECTOR_BYTES) * SECTOR_BYTES;
     const head = freeSpaceHead(end - to);
     const bytes = new Uint8Array(isEnough ? block.length + head.length : end - at);
     bytes.set(block);

@@ -81,7 +81,7 @@ export class SegmentWriter {
   /** Writes entries. They are durable only after `sync`. */
   *write({ block, count }: Group, mayBlock: boolean): Steps<void> {
     const start = platform.elapsed();
-    yield* this.#blocks.append(block, this.segment.size, count, mayBlock);
+    yield* this.#blocks.append(block, this.segment.size, mayBlock && count === 1);
     if (this.#file.writesThrough === true) this.#syncs.record(platform.elapsed() - start);
   }
 

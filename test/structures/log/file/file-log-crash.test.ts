@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { FileLogSimulation, type Action, type SimulationOptions } from '../../../support/file-log-simulation.js';
-import { SimulatedDisk, type DiskFault } from '../../../support/simulated-disk.js';
+import { SECTOR, SimulatedDisk, type DiskFault } from '../../../support/simulated-disk.js';
 
 // Runs fixed scripts with a crash or another fault at every call of the disk. `FileLogSimulation` checks the log after
 // each of them.
@@ -67,7 +67,15 @@ const SINGLES: readonly Action[] = [
   ...Array.from({ length: 6 }, () => append(1, 'b')),
   { do: 'close' },
 ];
-const SCRIPTS = { appends: APPENDS, resets: RESETS, singles: SINGLES } as const;
+
+/** Groups of several sectors, which are written over free space, and over its end. */
+const GROUPS: readonly Action[] = [
+  ...Array.from({ length: 9 }, (_, i) => append(20 + 4 * i)),
+  { do: 'kill' },
+  ...Array.from({ length: 9 }, (_, i) => append(i % 3 === 0 ? 1 : 50 - i)),
+  { do: 'close' },
+];
+const SCRIPTS = { appends: APPENDS, resets: RESETS, singles: SINGLES, groups: GROUPS } as const;
 type Script = keyof typeof SCRIPTS;
 const CASES: readonly (readonly [Script, SimulationOptions])[] = [
   ...(['appends', 'resets'] as const).flatMap((script) =>
@@ -77,6 +85,7 @@ const CASES: readonly (readonly [Script, SimulationOptions])[] = [
   ),
   ['singles', { segmentBytes: 2000 }],
   ['singles', { segmentBytes: 2000, isSync: true }],
+  ['groups', { segmentBytes: 100_000 }],
 ];
 
 type Options = SimulationOptions;
@@ -130,6 +139,9 @@ async function crashAtEachCall(
       for (const bytes of lengths(unsynced.bytes))
         if (cases++ % share === 0)
           await check(disk.afterCrash({ names, bytes }), `${names} names and ${bytes} bytes remain`);
+    if (script === 'groups' && unsynced.bytes > SECTOR)
+      for (let lostSectors = 1; lostSectors < 2 ** 4; lostSectors++)
+        await check(disk.afterCrash({ ...unsynced, lostSectors }), `sectors ${lostSectors.toString(2)} are lost`);
     await check(disk.afterKill(), 'all data remains');
     if (!isDown) return checks;
   }

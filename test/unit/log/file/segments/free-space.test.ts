@@ -3,49 +3,12 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { openStore, table } from '../../../../../src/index.js';
-import type { ByteLog } from '../../../../../src/log/byte-log.js';
 import { freeSpaceHead, isFreeSpace } from '../../../../../src/log/file/segments/free-space.js';
 import { collect } from '../../../../support/async-iterables.js';
 import { bodiesAfter, bodyOf, schemaOf } from '../../../../support/byte-log-contract.js';
+import { append, headWith, opened, OPTIONS, PATH } from '../../../../support/open-segment.js';
 import { SimulatedDisk } from '../../../../support/simulated-disk.js';
 import { SimulatedHost } from '../../../../support/simulated-host.js';
-
-const PATH = 'log/log-0000000000000001.avro';
-const OPTIONS = { segmentBytes: 1e6 };
-
-/** Appends entries one by one. */
-async function append(log: ByteLog, count: number): Promise<void> {
-  for (let i = 0; i < count; i++) await log.append(bodiesAfter(log.head, 1), schemaOf('a'));
-}
-
-/** An open log with entries that were appended one by one. */
-async function opened(entries: number) {
-  const [host, disk] = [new SimulatedHost(), new SimulatedDisk()];
-  const log = await host.plan(disk, OPTIONS).open();
-  await append(log, entries);
-  return { host, disk, log };
-}
-
-/** The head of the log when another process opens it from these bytes, or the code of the error. */
-async function headWith(
-  { host, disk }: { host: SimulatedHost; disk: SimulatedDisk },
-  bytes: Uint8Array,
-  isCopy = false,
-): Promise<unknown> {
-  const copy = disk.copy();
-  copy.replaceFile(PATH, bytes);
-  host.kill();
-  try {
-    const log = await host.plan(copy, { ...OPTIONS, ...(isCopy && { isCopy }) }).open();
-    expect((await collect(log.read(1))).map(({ body }) => body)).toEqual(bodiesAfter(0, log.head));
-    await append(log, 1);
-    await log.close();
-    expect(await host.plan(copy).verify()).toMatchObject({ isWhole: true, isClean: true });
-    return log.head - 1;
-  } catch (error) {
-    return (error as { code?: unknown }).code;
-  }
-}
 
 /** One file up to a position, and the other one from there on. */
 function joined(first: Uint8Array, second: Uint8Array, at: number): Uint8Array {
@@ -64,21 +27,21 @@ describe('free space at the end of a segment', () => {
     }
   });
 
-  it('lets the size of the file stay the same while entries are appended one by one', async () => {
+  it.each([1, 8])('lets the size of the file stay the same during most appends of %i', async (size) => {
     const { disk, log } = await opened(0);
     const sizes = new Set<number>();
-    for (let i = 0; i < 1000; i++) {
-      await append(log, 1);
+    for (let i = 0; i < 400; i++) {
+      await append(log, 1, size);
       sizes.add(disk.bytesOf(PATH).length);
     }
-    expect(sizes.size).toBeLessThan(50);
+    expect(sizes.size).toBeLessThan(30);
   });
 
-  it('is at most a quarter of the segment, and removed when the log is closed', async () => {
-    const { host, disk, log } = await opened(30);
+  it('is at most a quarter of the segment and a sector, and removed when the log is closed', async () => {
+    const { host, disk, log } = await opened(100);
     const open = disk.bytesOf(PATH).length;
     expect(await host.plan(disk).inspect()).toMatchObject({
-      head: 30,
+      head: 100,
       files: [{ bytes: expect.any(Number) as number }],
     });
     const [inspected] = (await host.plan(disk).inspect()).files;
@@ -86,7 +49,7 @@ describe('free space at the end of a segment', () => {
     await log.close();
     const closed = disk.bytesOf(PATH).length;
     expect(open).toBeGreaterThan(closed);
-    expect(open).toBeLessThanOrEqual(closed * 1.25);
+    expect(open).toBeLessThanOrEqual(closed * 1.25 + 512);
     expect([inspected!.bytes, verified.isWhole, verified.files[0]!.bytes]).toEqual([closed, true, closed]);
   });
 
@@ -101,22 +64,19 @@ describe('free space at the end of a segment', () => {
 
   it('is not made for large entries, which would fill it at once', async () => {
     const { disk, log } = await opened(10);
-    for (let i = 0; i < 6; i++) await log.append([bodyOf(log.head + 1, 'x'.repeat(2 ** 14))], schemaOf('a'));
+    for (let i = 0; i < 6; i++) await log.append([bodyOf(log.head + 1, 'x'.repeat(2 ** 15))], schemaOf('a'));
     const { length } = disk.bytesOf(PATH);
     await log.close();
     expect(disk.bytesOf(PATH)).toHaveLength(length);
   });
 
-  it('is not made while appends have several entries', async () => {
-    const { disk, log } = await opened(10);
-    await log.append(bodiesAfter(log.head, 2), schemaOf('a'));
+  it('is removed by a large group, and then grows slowly again', async () => {
+    const { disk, log } = await opened(0);
+    await append(log, 20, 100);
+    await append(log, 1, 1000);
     const { length } = disk.bytesOf(PATH);
-    await append(log, 1);
-    await log.append(bodiesAfter(log.head, 2), schemaOf('a'));
-    const after = disk.bytesOf(PATH).length;
-    await log.close();
-    expect(after).toBeGreaterThan(length);
-    expect(disk.bytesOf(PATH)).toHaveLength(after);
+    await append(log, 10);
+    expect(disk.bytesOf(PATH).length).toBeLessThan(length + 1500);
   });
 
   it('is done without on a full disk', async () => {
