@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSy
 import { cpus, loadavg, totalmem } from 'node:os';
 import { join } from 'node:path';
 
-import type { Command } from './lockstep.js';
+import { TIMEOUT, type Command } from './lockstep.js';
 import type { Measured } from './measure.js';
 
 export const ROOT = join(import.meta.dirname, '../..');
@@ -68,9 +68,6 @@ export function build(): void {
   execFileSync('npx', ['tsc', '-p', join(BENCH, 'tsconfig.emit.json')], { cwd: ROOT, stdio: ['ignore', 2, 2] });
   writeFileSync(STAMP, '');
 }
-
-/** Timeout of a process, in ms. */
-const TIMEOUT = 60 * 60_000;
 
 /** The command that runs the driver of a benchmark. */
 export function driverCommand(bench: string, order: Order): Command {

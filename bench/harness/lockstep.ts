@@ -5,6 +5,9 @@ import { spawn } from 'node:child_process';
 import { readSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
+/** Timeout of a process, in ms. */
+export const TIMEOUT = 60 * 60_000;
+
 export interface Command {
   readonly name: string;
   readonly program: string;
@@ -22,10 +25,15 @@ export function waitForTurn(section: string): void {
  * Runs processes with the same timed sections. They prepare each section at the same time, and then run it one right
  * after the other, in the given order, so that a machine whose speed changes within seconds is the same for all.
  *
+ * @param timeout after which they are ended, in ms
  * @returns their results
  */
-export async function runInLockstep(commands: readonly Command[], cwd: string): Promise<readonly unknown[]> {
-  const processes = commands.map((command) => new Stepped(command, cwd));
+export async function runInLockstep(
+  commands: readonly Command[],
+  cwd: string,
+  timeout = TIMEOUT,
+): Promise<readonly unknown[]> {
+  const processes = commands.map((command) => new Stepped(command, cwd, timeout));
   try {
     for (;;) {
       const lines = await Promise.all(processes.map((one) => one.step()));
@@ -54,9 +62,9 @@ class Stepped {
   readonly #lines: AsyncIterator<string, undefined>;
   #isWaiting = false;
 
-  constructor({ name, program, args }: Command, cwd: string) {
+  constructor({ name, program, args }: Command, cwd: string, timeout: number) {
     this.#name = name;
-    this.#child = spawn(program, args, { cwd, stdio: ['pipe', 'pipe', 'inherit'] });
+    this.#child = spawn(program, args, { cwd, stdio: ['pipe', 'pipe', 'inherit'], timeout, killSignal: 'SIGKILL' });
     this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
     // If it has ended, `step` reports that.
     this.#child.stdin.on('error', () => {});

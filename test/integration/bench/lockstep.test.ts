@@ -38,3 +38,8 @@ it.each([
 ])('all processes end if one %s', async (_, other, message) => {
   await expect(runInLockstep([processWith('a', ['first', 'second']), other], ROOT)).rejects.toThrow(message);
 });
+
+it('a process that hangs is ended', async () => {
+  const hanging = processWith('a', [], 'for (;;);');
+  await expect(runInLockstep([hanging], ROOT, 300)).rejects.toThrow('a exited with SIGKILL');
+});

@@ -13,7 +13,7 @@ import { SegmentError } from '../segments/segment-reader.js';
 import { Segment } from '../segments/segment.js';
 import type { FoundFolder } from '../lock/lock-record.js';
 import { finishReplacement } from './replacement-files.js';
-import { checkFreeSpace, examineTail } from './torn-write.js';
+import { checkFreeSpace, recoverTornWrite } from './torn-write.js';
 import { commitTemporary, readRange, removeTemporaryFiles, temporaryName, writeAll } from '../files/atomic-write.js';
 
 /** A log after recovery, without what an interrupted append left. */
@@ -23,9 +23,6 @@ export interface RecoveredLog {
   readonly last: EntryRef;
   readonly hasShutdownMarker: boolean;
 }
-
-/** The newest segment was copied while a part of an append was missing, and later ones were copied, too. */
-class IncompleteCopy extends Error {}
 
 /**
  * Reads and verifies a whole log, and makes it durable.
@@ -67,7 +64,6 @@ export async function recoverLog(
         await file.sync();
       }
     } catch (error) {
-      if (error instanceof IncompleteCopy) return undefined;
       throw damagedError(error, `${dir}/${name}`, (segments.at(-1)?.last.offset ?? offset - 1) + 1);
     } finally {
       await file.close();
@@ -171,9 +167,9 @@ async function rewriteTail(
     let rest = await readRange(file, segment.size, size);
     // Of free space, perhaps only the first bytes were copied before it was overwritten. No block begins with 0.
     if (isCopy && rest[0] === 0) rest = rest.subarray(0, 0);
-    const tail = examineTail(rest, segment, host.digest);
-    if (tail.kind === 'hole' && isCopy) throw new IncompleteCopy();
-    if (tail.kind !== 'torn') throw error;
+    const tail = recoverTornWrite(rest, segment.last, segment.header.syncMarker, host.digest);
+    // Not a torn write: more than one append is damaged.
+    if (tail === undefined) throw error;
     await target.truncate(segment.size);
     await writeAll(target, tail.block, segment.size);
     if (tail.block.length > 0) segment.extend(segment.size + tail.block.length, tail.last);

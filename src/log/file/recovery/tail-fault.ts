@@ -2,7 +2,7 @@ import type { Digest } from '../../format/frame.js';
 import { readRange } from '../files/atomic-write.js';
 import type { DiskFile } from '../host/disk.js';
 import type { Segment } from '../segments/segment.js';
-import { examineTail } from './torn-write.js';
+import { recoverTornWrite } from './torn-write.js';
 
 /** An invalid end is examined after this many polls without progress: it may be a running append before. */
 const POLLS = 3;
@@ -17,7 +17,7 @@ export class TailFault {
 
   /**
    * Call whenever the end of a segment is invalid. Returns true for damage: the end stays invalid although the log was
-   * closed properly, or although later appends follow.
+   * closed properly, or although valid entries follow.
    */
   async isDamage(file: DiskFile, segment: Segment, digest: Digest, isClosed: () => Promise<boolean>): Promise<boolean> {
     const size = await file.size();
@@ -26,6 +26,6 @@ export class TailFault {
     if (++this.#polls % POLLS !== 0) return false;
     if (await isClosed()) return true;
     const tail = await readRange(file, segment.size, size);
-    return examineTail(tail, segment, digest).kind !== 'torn';
+    return recoverTornWrite(tail, segment.last, segment.header.syncMarker, digest) === undefined;
   }
 }
