@@ -167,10 +167,12 @@ async function rewriteTail(
     let rest = await readRange(file, segment.size, size);
     // Of free space, perhaps only the first bytes were copied before it was overwritten. No block begins with 0.
     if (isCopy && rest[0] === 0) rest = rest.subarray(0, 0);
-    const tail = recoverTornWrite(rest, segment.last, segment.header.syncMarker, host.digest);
+    const tail = recoverTornWrite(rest, segment, host.digest);
     // Not a torn write: more than one append is damaged.
     if (tail === undefined) throw error;
     await target.truncate(segment.size);
+    // Or another power cut could leave the new block with the rest of the old one, which would look like damage.
+    await target.sync();
     await writeAll(target, tail.block, segment.size);
     if (tail.block.length > 0) segment.extend(segment.size + tail.block.length, tail.last);
   }

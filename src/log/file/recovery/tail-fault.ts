@@ -5,7 +5,7 @@ import type { Segment } from '../segments/segment.js';
 import { recoverTornWrite } from './torn-write.js';
 
 /** An invalid end is examined after this many polls without progress: it may be a running append before. */
-const POLLS = 3;
+const POLLS = 2;
 
 /** Tells damage at the end of a segment from an append that is running or was interrupted. */
 export class TailFault {
@@ -14,18 +14,22 @@ export class TailFault {
   #at = 0;
   #size = 0;
   #polls = 0;
+  /** Whether it looked like damage. An append may have ended just before, so the next poll has to confirm it. */
+  #isSuspect = false;
 
   /**
    * Call whenever the end of a segment is invalid. Returns true for damage: the end stays invalid although the log was
-   * closed properly, or although valid entries follow.
+   * closed properly, or although later appends follow.
    */
   async isDamage(file: DiskFile, segment: Segment, digest: Digest, isClosed: () => Promise<boolean>): Promise<boolean> {
     const size = await file.size();
-    if (segment !== this.#segment || segment.size !== this.#at || size !== this.#size) this.#polls = 0;
+    if (segment !== this.#segment || segment.size !== this.#at || size !== this.#size)
+      [this.#polls, this.#isSuspect] = [0, false];
     [this.#segment, this.#at, this.#size] = [segment, segment.size, size];
+    if (this.#isSuspect) return true;
     if (++this.#polls % POLLS !== 0) return false;
-    if (await isClosed()) return true;
-    const tail = await readRange(file, segment.size, size);
-    return recoverTornWrite(tail, segment.last, segment.header.syncMarker, digest) === undefined;
+    this.#isSuspect =
+      (await isClosed()) || recoverTornWrite(await readRange(file, segment.size, size), segment, digest) === undefined;
+    return false;
   }
 }

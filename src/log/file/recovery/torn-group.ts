@@ -10,7 +10,7 @@ import { canBeInFreeSpace, OVERWRITE_BYTES_MAX, SECTOR_BYTES, SYNC_BYTES } from 
 const COUNT_AND_SIZE_BYTES = 5;
 
 /** What follows the last complete block of a segment. */
-export interface Tail {
+interface Tail {
   readonly bytes: Uint8Array;
   /** Where it begins in the file. */
   readonly position: number;
@@ -33,7 +33,7 @@ export function isOneAppend(tail: Tail, from: number, after: number): boolean {
 }
 
 /** Whether a range touches a sector that is as free space has left it, with or without a sync marker at its end. */
-export function hasUnwrittenSector({ bytes, position }: Tail, from: number, to: number): boolean {
+function hasUnwrittenSector({ bytes, position }: Tail, from: number, to: number): boolean {
   for (let start = from - ((position + from) % SECTOR_BYTES); start < to; start += SECTOR_BYTES) {
     // Never an empty range, which would match.
     const [first, end] = [Math.max(0, start), Math.max(1, start + SECTOR_BYTES - SYNC_BYTES)];

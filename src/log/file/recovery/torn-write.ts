@@ -9,7 +9,7 @@ import { isFreeSpace } from '../segments/free-space.js';
 import { HashChain, type EntryRef } from '../segments/hash-chain.js';
 import { SegmentError } from '../segments/segment-reader.js';
 import type { Segment } from '../segments/segment.js';
-import { hasUnwrittenSector, isOneAppend } from './torn-group.js';
+import { isOneAppend } from './torn-group.js';
 
 /** The complete entries of an incomplete block. */
 interface Salvaged {
@@ -34,24 +34,23 @@ export function salvageEntries(bytes: Uint8Array, chain: HashChain, sync: Uint8A
   return { block: to.since(0), at };
 }
 
-/** What the bytes after the last complete block of a segment turn out to be. */
-export type TailFinding =
-  /** An interrupted append, with its complete entries up to the first incomplete one. */
-  | { readonly kind: 'torn'; readonly block: Uint8Array; readonly last: EntryRef }
-  /** Later appends follow zeros. It is damage, or the file was copied while the zeros were being overwritten. */
-  | { readonly kind: 'hole' }
-  | { readonly kind: 'damage' };
-
-/** Tells an interrupted append from damage, by the valid entries that follow the invalid one. */
-export function examineTail(bytes: Uint8Array, { size, last: before, header }: Segment, digest: Digest): TailFinding {
-  const tail = { bytes, position: size, syncMarker: header.syncMarker };
+/**
+ * Recovers the entries of an interrupted append, up to the first incomplete one. Returns undefined if the valid entries
+ * after that show that the file is damaged.
+ *
+ * @param bytes what follows the complete blocks of the segment
+ */
+export function recoverTornWrite(
+  bytes: Uint8Array,
+  { size, last: before, header: { syncMarker } }: Segment,
+  digest: Digest,
+): { readonly block: Uint8Array; readonly last: EntryRef } | undefined {
   const last = new HashChain(before, digest);
-  const { block, at } = salvageEntries(bytes, last, header.syncMarker);
+  const { block, at } = salvageEntries(bytes, last, syncMarker);
   // Without a valid entry, the count and size before it may be invalid, too, or still be those of free space.
   const from = block.length === 0 ? 0 : at;
   const after = from === 0 && bytes[0] === 0 ? last.offset + 1 : last.offset;
-  if (isOneAppend(tail, from, after)) return { kind: 'torn', block, last };
-  return { kind: hasUnwrittenSector(tail, from, findFrame(bytes, from, after)!.at) ? 'hole' : 'damage' };
+  return isOneAppend({ bytes, position: size, syncMarker }, from, after) ? { block, last } : undefined;
 }
 
 /**

@@ -64,6 +64,45 @@ describe('a group of which a power cut has kept some sectors', () => {
     expect(reader.head).toBe(made.head);
     await reader.close();
   });
+
+  it('can be recovered again after a power cut during recovery', async () => {
+    const made = await afterGroup(6, 45, 6);
+    const torn = without(made, 0b10);
+    for (let call = 0, isDown = true; isDown; call++) {
+      const disk = made.disk.copy();
+      disk.replaceFile(PATH, torn);
+      disk.faults = (at) => (at === call ? 'crash' : undefined);
+      made.host.kill();
+      await made.host
+        .plan(disk, OPTIONS)
+        .open()
+        .catch(() => undefined);
+      ({ isDown } = disk);
+      // What was written is on the disk, but the file has not become shorter.
+      const bytes = disk.afterCrash({ names: 0, bytes: 0 }).bytesOf(PATH);
+      bytes.set(disk.bytesOf(PATH).subarray(0, bytes.length));
+      expect(await headWith(made, bytes), `call ${call}`).toBeGreaterThanOrEqual(made.head);
+    }
+  });
+});
+
+describe('a group that is being written', () => {
+  it('is no damage for a reader, whenever it and the next one are completed', async () => {
+    const made = await afterGroup(6, 20, 60);
+    await append(made.log, 1, 20);
+    const [whole, { head }] = [made.disk.bytesOf(PATH), made.log];
+    expect(whole).toHaveLength(made.before.length);
+    const half = made.before.slice();
+    half.set(made.after.subarray(0, made.start + 300));
+    for (let reads = 1; reads < 20; reads++) {
+      made.disk.replaceFile(PATH, half.slice());
+      const reader = await made.host.plan(made.disk).follow();
+      let left = reads;
+      made.disk.faults = (_, name) => void (name === 'read' && --left === 0 && made.disk.bytesOf(PATH).set(whole));
+      while (reader.head < head) await reader.look();
+      await reader.close();
+    }
+  });
 });
 
 describe('it is damage', () => {
@@ -99,33 +138,14 @@ describe('it is damage', () => {
     expect(await headWith(made, zeroed(made.after, made.first + 1))).toBe('Damaged');
   });
 
+  it('if a copy lacks a sector of an earlier group', async () => {
+    const made = await afterGroup(6, 45, 6);
+    expect(await headWith(made, zeroed(made.after, made.first - 5), true)).toBe('Damaged');
+  });
+
   it('if a sector of the last group is missing, but the log was closed', async () => {
     const made = await afterGroup(6, 45, 6);
     await made.log.close();
     expect(await headWith(made, zeroed(made.disk.bytesOf(PATH), made.first + 1))).toBe('Damaged');
-  });
-});
-
-describe('a copy that lacks a part of a group, but has later ones', () => {
-  it('opens with the entries before that part, and a warning', async () => {
-    const made = await afterGroup(6, 45, 6);
-    await append(made.log, 2, 45);
-    const copy = made.disk.copy();
-    copy.replaceFile(PATH, zeroed(made.disk.bytesOf(PATH), made.first + 1));
-    made.host.kill();
-    const log = await made.host.plan(copy, { ...OPTIONS, isCopy: true }).open();
-    expect(log.head).toBeGreaterThanOrEqual(made.head);
-    expect(log.head).toBeLessThan(made.head + 45);
-    expect(log.warning?.message).toContain('the original changed while it was copied');
-  });
-
-  it('is damaged if that part has something else than zeros', async () => {
-    const made = await afterGroup(6, 45, 6);
-    await append(made.log, 2, 45);
-    const bytes = made.disk
-      .bytesOf(PATH)
-      .slice()
-      .fill(7, made.start + 100, made.start + 1200);
-    expect(await headWith(made, bytes, true)).toBe('Damaged');
   });
 });
