@@ -94,13 +94,23 @@ export class AppendedLog implements Pick<ByteLog, 'caps' | 'append'> {
     else await this.#log.append(bodies, schema, isAlone);
   }
 
-  async append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
+  append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
     const next = this.#next;
     const at = next === undefined ? -1 : bodies.findIndex((body) => offsetOfBody(body) === next.offset);
     if (next === undefined || at < 0) return this.#append(bodies, schema, isAlone);
+    return this.#appendErasure(bodies, at, next.rewrite, schema);
+  }
+
+  /** @param at the index of the body that is committed with the rewritten log */
+  async #appendErasure(
+    bodies: readonly Uint8Array[],
+    at: number,
+    rewrite: LogRewrite,
+    schema: WrittenSchema,
+  ): Promise<void> {
     if (at > 0) await this.#append(bodies.slice(0, at), schema);
     try {
-      this.#files = await next.rewrite.commit(bodies[at]!, schema);
+      this.#files = await rewrite.commit(bodies[at]!, schema);
       if (at + 1 < bodies.length) await this.#append(bodies.slice(at + 1), schema);
     } catch (error) {
       // A refusal would mean that the whole group is not in the log.

@@ -3,8 +3,11 @@ import { setImmediate } from 'node:timers/promises';
 /** Captured at load: a test's fake timers can replace the import, and a commit would then wait for them. */
 const nextTurn = setImmediate;
 
-/** Writes block only while they take less than this on average, in ms. On a slower disk, it would gain little. */
-const DURATION_MAX = 0.5;
+/**
+ * Writes block only while they take less than this on average, in ms, and so do all between two turns of the event
+ * loop. On a slower disk, it would gain little. In the pool of a busy machine, even a fast one needs half of it.
+ */
+const DURATION_MAX = 1;
 
 /** The same for the time between two writes, which includes all other work of the event loop. */
 const GAP_MAX = 0.25;
@@ -69,7 +72,8 @@ export class BlockingWrites {
   /** Lets timers and I/O run. Transactions that arrive meanwhile form the next group. */
   async #turn(): Promise<void> {
     await nextTurn();
-    this.#writesBeforeTurn = this.#elapsed() - this.#lastEnd < IDLE_TURN ? WRITES_PER_IDLE_TURN : 1;
+    const isIdle = this.#elapsed() - this.#lastEnd < IDLE_TURN;
+    this.#writesBeforeTurn = isIdle ? Math.min(WRITES_PER_IDLE_TURN, Math.floor(DURATION_MAX / this.#duration)) : 1;
   }
 }
 

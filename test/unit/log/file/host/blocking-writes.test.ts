@@ -45,7 +45,7 @@ describe('a write', () => {
   });
 
   it.each([
-    ['the disk is slow', { ms: 0.6 }],
+    ['the disk is slow', { ms: 1.2 }],
     ['the program does other work in between', { gap: 0.3 }],
     ['it must not', { mayBlock: false }],
   ])('never blocks if %s', async (_, conditions) => {
@@ -99,6 +99,15 @@ describe('the event loop', () => {
     const { write } = writer();
     await write(100);
     expect(await turnsDuring(() => write(100))).toBe(25);
+  });
+
+  it.each([
+    [0.4, 50],
+    [0.9, 100],
+  ])('turns more often if writes take %f ms', async (ms, turns) => {
+    const { write } = writer();
+    await write(100, { ms });
+    expect(await turnsDuring(() => write(100, { ms }))).toBe(turns);
   });
 
   it('turns after each one if it has other work', async () => {
