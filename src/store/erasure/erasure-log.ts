@@ -89,9 +89,9 @@ export class AppendedLog implements Pick<ByteLog, 'caps' | 'append'> {
     return true;
   }
 
-  async #append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
-    if (this.#isSync) this.#log.appendSync!(bodies, schema);
-    else await this.#log.append(bodies, schema, isAlone);
+  #append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
+    if (!this.#isSync) return this.#log.append(bodies, schema, isAlone);
+    return new Promise((resolve) => resolve(this.#log.appendSync!(bodies, schema)));
   }
 
   append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {

@@ -15,8 +15,8 @@ const GAP_MAX = 0.25;
 /** The weight of the newest value in the averages. */
 const WEIGHT = 1 / 16;
 
-/** The average gap after a long pause, or after a write that must not block. Some 35 writes follow before one does. */
-const GAP_AT_START = 8 * GAP_MAX;
+/** The average gap after a long pause, or after a write that must not block. Some 15 writes follow before one does. */
+const GAP_AT_START = 2 * GAP_MAX;
 
 /** After a turn of the event loop that was shorter than this, in ms, the loop is idle, and needs fewer turns. */
 const IDLE_TURN = 0.05;
@@ -39,8 +39,8 @@ export interface Write {
  */
 export class BlockingWrites {
   readonly #elapsed: () => number;
-  /** Moving averages, in ms. */
-  #duration = 0;
+  /** Moving averages, in ms. The disk counts as slow until it has proved otherwise. */
+  #duration = DURATION_MAX;
   #gap = GAP_AT_START;
   #lastEnd: number;
   #writesBeforeTurn = 0;

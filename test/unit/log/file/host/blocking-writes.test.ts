@@ -38,10 +38,10 @@ async function turnsDuring(work: () => Promise<unknown>, eachTurn = () => {}) {
 }
 
 describe('a write', () => {
-  it('blocks after some 35 quick ones in a row', async () => {
+  it('blocks after some 15 quick ones in a row', async () => {
     const blocked = await writer().write(100);
-    expect(blocked.slice(0, 30)).not.toContain(true);
-    expect(blocked.slice(40)).not.toContain(false);
+    expect(blocked.slice(0, 10)).not.toContain(true);
+    expect(blocked.slice(16)).not.toContain(false);
   });
 
   it.each([
@@ -61,7 +61,7 @@ describe('a write', () => {
     await write(100);
     await write(1, conditions);
     const blocked = await write(150);
-    expect(blocked.slice(0, 30)).not.toContain(true);
+    expect(blocked.slice(0, 10)).not.toContain(true);
     expect(blocked.at(-1)).toBe(true);
   });
 
