@@ -19,8 +19,8 @@ class Traffic {
   readonly #log: string;
   readonly #stores: BlockStore[] = [];
   readonly #ending = new AbortController();
-  /** Acknowledged blocks by index. */
-  readonly #acknowledged = new Map<number, string>();
+  /** A database that has lost a block acknowledges its index twice. */
+  readonly #acknowledged: (readonly [index: number, block: string])[] = [];
   readonly #writing: Promise<void>[] = [];
   readonly #followed: string[][] = [];
   readonly #following: Promise<void>[] = [];
@@ -37,14 +37,14 @@ class Traffic {
 
   /** Resolves when further blocks have been acknowledged and followed. */
   async goesOn(): Promise<void> {
-    const target = this.#acknowledged.size + 20;
+    const target = this.#acknowledged.length + 20;
     const isThere = (): boolean =>
-      this.#acknowledged.size >= target && this.#followed.every((blocks) => blocks.length >= target);
+      this.#acknowledged.length >= target && this.#followed.every((blocks) => blocks.length >= target);
     for (const end = Date.now() + OUTAGE_MS; !isThere(); await sleep(10))
       if (Date.now() > end) {
         const counts = this.#followed.map(({ length }) => length);
         throw new Error(
-          `${this.#acknowledged.size} of ${target} blocks after ${OUTAGE_MS} ms; followed: ${counts.join()}`,
+          `${this.#acknowledged.length} of ${target} blocks after ${OUTAGE_MS} ms; followed: ${counts.join()}`,
         );
       }
   }
@@ -54,9 +54,10 @@ class Traffic {
     this.#ending.abort();
     await Promise.all(this.#writing);
     const store = await this.#open();
-    const last = Math.max(...this.#acknowledged.keys());
+    const last = Math.max(...this.#acknowledged.map(([index]) => index));
     const stored = await blocksOf(store.read(1, last));
-    for (const [index, block] of this.#acknowledged) expect(stored[index - 1]).toBe(block);
+    for (const [index, block] of this.#acknowledged)
+      expect(stored[index - 1], `acknowledged block ${index}`).toBe(block);
     expect(new Set(stored).size).toBe(stored.length);
     while (this.#followed.some(({ length }) => length < last)) await sleep(10);
     for (const blocks of this.#followed) expect(blocks.slice(0, last)).toEqual(stored);
@@ -81,7 +82,7 @@ class Traffic {
       try {
         const stored = await store.append(index, bytesOf(own));
         if (stored === undefined || textOf(stored) === own) {
-          this.#acknowledged.set(index, own);
+          this.#acknowledged.push([index, own]);
           count++;
         }
         index++;
