@@ -1,4 +1,4 @@
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -8,6 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const NODES = 3;
 const READY_MS = 30_000;
+/** Debian installs nats-server in /usr/sbin, which is not in the path of every user. */
+const ENV = { ...process.env, PATH: `${process.env['PATH']}:/usr/sbin` };
 
 /** How to run one kind of server. */
 interface Server {
@@ -77,6 +79,12 @@ const nats: Server = {
 };
 
 const servers = { etcd, nats };
+
+/** Such as `2.9.10`. Empty if it is not installed, which starting a cluster reports. */
+export function natsVersion(): string {
+  const { output } = spawnSync(nats.command, ['--version'], { env: ENV });
+  return /\d+\.\d+\.\d+/.exec(String(output))?.[0] ?? '';
+}
 
 /** Creates a certificate for this machine; `@nats-io/transport-node` expects `localhost`. etcd does so by itself. */
 function createCertificate(dir: string): object {
@@ -188,9 +196,7 @@ export class DatabaseCluster {
     const { args: further = [] } = this.#options;
     const args = [...this.#server.args(this.dir, node, this.#ports, this.#options), ...further];
     const log = openSync(this.#logOf(node), 'a');
-    // Debian installs nats-server in /usr/sbin, which is not in the path of every user.
-    const env = { ...process.env, PATH: `${process.env['PATH']}:/usr/sbin` };
-    const child = spawn(this.#server.command, args, { stdio: ['ignore', log, log], env });
+    const child = spawn(this.#server.command, args, { stdio: ['ignore', log, log], env: ENV });
     closeSync(log);
     child.on('error', () => undefined); // `ready` reports that there is no process
     this.#processes[node] = child;

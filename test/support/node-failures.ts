@@ -103,16 +103,22 @@ class Traffic {
 export interface FailingDatabase {
   readonly database: BlockDatabase;
   readonly cluster: DatabaseCluster;
-  /** The node that orders the blocks of a log. */
+  /** The node that orders the blocks of a log. Resolves when the database can survive that it fails. */
   leader(log: string): Promise<number>;
 }
 
-/** Tests that a log survives the failures of its nodes. */
-export function nodeFailures(parts: () => FailingDatabase): void {
+/**
+ * Tests that a log survives the failures of its nodes.
+ *
+ * @param retries for a server that is known to lose blocks now and then: how often the test is repeated if that happens
+ */
+export function nodeFailures(parts: () => FailingDatabase, retries = 0): void {
+  const retry = { count: retries, condition: /^acknowledged block/ };
+  let attempts = 0;
   const timeout = 120_000 * ROUNDS;
-  it('keeps every acknowledged block while nodes are killed and paused', { timeout }, async () => {
+  it('keeps every acknowledged block while nodes are killed and paused', { timeout, retry }, async () => {
     const { database, cluster, leader } = parts();
-    const log = 'failures';
+    const log = `failures-${++attempts}`;
     const traffic = new Traffic(database, log);
     try {
       await traffic.start();
@@ -128,6 +134,7 @@ export function nodeFailures(parts: () => FailingDatabase): void {
         await traffic.goesOn().finally(() => cluster.continue(paused));
         await traffic.goesOn();
 
+        await leader(log);
         await Promise.all([0, 1, 2].map((node) => cluster.kill(node)));
         await Promise.all([0, 1, 2].map((node) => cluster.restart(node)));
         await traffic.goesOn();

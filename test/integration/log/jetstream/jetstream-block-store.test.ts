@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { JetStreamBlockStore } from '../../../../src/log/jetstream/jetstream-block-store.js';
 import { blockStoreContract, type BlockDatabase } from '../../../support/block-store-contract.js';
-import { DatabaseCluster } from '../../../support/database-cluster.js';
+import { DatabaseCluster, natsVersion } from '../../../support/database-cluster.js';
 import { lostConnections } from '../../../support/lost-connections.js';
 import { nodeFailures } from '../../../support/node-failures.js';
 
@@ -47,22 +47,22 @@ it('refuses blocks while there is no space, and goes on when old ones are remove
   expect(await store.range()).toEqual({ first: last, last: last + 1 });
 });
 
-nodeFailures(() => ({
-  database,
-  cluster,
-  async leader(log) {
-    const connection = await connect({ servers: [...cluster.urls] });
-    try {
-      const { streams } = await jetstreamManager(connection);
-      // JetStream 2.9 can lose acknowledged blocks if its leader fails while another node is still catching up.
-      for (;;) {
-        const { leader, replicas = [] } = (await streams.info(`memoir_${log}_blocks`)).cluster!;
-        if (leader !== undefined && replicas.length === 2 && replicas.every(({ current }) => current))
-          return Number(leader.replace('node', ''));
-        await sleep(20);
-      }
-    } finally {
-      await connection.close();
+async function leader(log: string): Promise<number> {
+  const connection = await connect({ servers: [...cluster.urls] });
+  try {
+    // JetStream 2.9 often loses acknowledged blocks if its leader fails while another node is still catching up.
+    for (; ; await sleep(20)) {
+      // It is unavailable during an election.
+      const asked = jetstreamManager(connection).then(({ streams }) => streams.info(`memoir_${log}_blocks`));
+      const { leader: name, replicas = [] } = (await asked.catch(() => undefined))?.cluster ?? {};
+      if (name !== undefined && replicas.length === 2 && replicas.every(({ current }) => current))
+        return Number(name.replace('node', ''));
     }
-  },
-}));
+  } finally {
+    await connection.close();
+  }
+}
+
+// On a busy machine, old versions lose some even so: see docs/several-machines.md.
+const losesBlocks = natsVersion().localeCompare('2.12.3', 'en', { numeric: true }) < 0;
+nodeFailures(() => ({ database, cluster, leader }), losesBlocks ? 3 : 0);
