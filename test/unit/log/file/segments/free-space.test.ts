@@ -30,11 +30,11 @@ describe('free space at the end of a segment', () => {
   it.each([1, 8])('lets the size of the file stay the same during most appends of %i', async (size) => {
     const { disk, log } = await opened(0);
     const sizes = new Set<number>();
-    for (let i = 0; i < 400; i++) {
+    for (let i = 0; i < 1000; i++) {
       await append(log, 1, size);
       sizes.add(disk.bytesOf(PATH).length);
     }
-    expect(sizes.size).toBeLessThan(30);
+    expect(sizes.size).toBeLessThan(50);
   });
 
   it('is at most a quarter of the segment and a sector, and removed when the log is closed', async () => {
@@ -71,10 +71,13 @@ describe('free space at the end of a segment', () => {
   });
 
   it('is removed by a large group, and then grows slowly again', async () => {
-    const { disk, log } = await opened(0);
-    await append(log, 20, 100);
+    const { host, disk, log } = await opened(0);
+    const freeBytes = async () => disk.bytesOf(PATH).length - (await host.plan(disk).inspect()).files[0]!.bytes;
+    // More than the large group takes, so that it does not simply overwrite all of it.
+    while (log.head === 0 || (await freeBytes()) < 40_000) await append(log, 1, 800);
     await append(log, 1, 1000);
     const { length } = disk.bytesOf(PATH);
+    expect(await host.plan(disk).verify()).toMatchObject({ isWhole: true, files: [{ wholeBytes: length }] });
     await append(log, 10);
     expect(disk.bytesOf(PATH).length).toBeLessThan(length + 1500);
   });
