@@ -7,7 +7,7 @@ import { hash128 } from './hash128.js';
 // of names to bytes, a sync marker) and blocks: a count of objects, a size in bytes, the data, the sync marker again.
 
 const MAGIC = Uint8Array.of(0x4f, 0x62, 0x6a, 0x01); // Obj 1
-const SYNC_BYTES = 16;
+export const SYNC_BYTES = 16;
 const SCHEMA = 'avro.schema';
 const CODEC = 'avro.codec';
 

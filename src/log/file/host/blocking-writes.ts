@@ -4,12 +4,13 @@ import { setImmediate } from 'node:timers/promises';
 const nextTurn = setImmediate;
 
 /**
- * Writes block only while they take less than this on average, in ms, and so do all between two turns of the event
- * loop. On a slower disk, it would gain little. In the pool of a busy machine, even a fast one needs half of it.
+ * Writes block only while they take less than this on average, in ms: on a slower disk, blocking would gain little. A
+ * lower limit would exclude fast disks, too, since a write through the pool takes 0.5 ms on a busy machine. It also
+ * limits the time of all blocking writes between two turns of the event loop.
  */
 const DURATION_MAX = 1;
 
-/** The same for the time between two writes, which includes all other work of the event loop. */
+/** The limit for the average time between two writes, in ms. That includes all other work of the event loop. */
 const GAP_MAX = 0.25;
 
 /** The weight of the newest value in the averages. */

@@ -54,8 +54,8 @@ export function recoverTornWrite(
 }
 
 /**
- * Throws if the free space after a segment's entries holds later ones than the next, which an interrupted append can
- * leave there without its block. @throws SegmentError
+ * Throws if the free space after a segment's entries holds further entries: the end is then torn or damaged. The very
+ * next entry is allowed, since an interrupted append can leave it there without its block. @throws SegmentError
  */
 export async function checkFreeSpace(file: DiskFile, { size, last }: Segment, to: number): Promise<void> {
   const rest = await readRange(file, size, to);

@@ -7,6 +7,8 @@
 // - Python ignores its size, and reads its bytes as blocks. They are empty ones, if the number of bytes is even.
 // - C takes the bytes for an object. It then reports an error, since no number has so many bytes as that of `MARK`.
 
+import { SYNC_BYTES } from '../../../codecs/bytes/avro-container.js';
+
 const MARK = Uint8Array.of(0, ...Array.from({ length: 14 }, () => 0x80), 0);
 
 /** The smallest unit that disks write. Free space ends where a sector does. */
@@ -14,8 +16,6 @@ export const SECTOR_BYTES = 512;
 /** The largest block that is written over free space. With larger ones, it costs too much to write all bytes twice. */
 export const OVERWRITE_BYTES_MAX = 2 ** 15;
 
-/** The size of the sync marker at its end. */
-export const SYNC_BYTES = 16;
 /** The bytes at the beginning that identify free space, at most: count, size and `MARK`. */
 export const FREE_SPACE_HEAD_BYTES = 6 + MARK.length;
 export const FREE_SPACE_BYTES_MIN = FREE_SPACE_HEAD_BYTES + SYNC_BYTES;
@@ -42,6 +42,6 @@ export function isFreeSpace(bytes: Uint8Array, at: number): boolean {
 /** Whether free space of some length has this byte at this distance from its beginning, before its sync marker. */
 export function canBeInFreeSpace(byte: number, at: number): boolean {
   if (at === 0 || at >= FREE_SPACE_HEAD_BYTES) return byte === 0;
-  // The others depend on the length.
+  // `MARK` begins at byte 5 or 6, so bytes 7 to 19 are always its 0x80s. The rest of the head depends on the length.
   return at < 7 || at > 19 || byte === 0x80;
 }

@@ -20,7 +20,10 @@ export function isNoSpace(error: unknown): boolean {
 /** Free space is made after this many small blocks in a row. */
 const SMALL_BLOCKS = 4;
 
-/** New free space has this share of the small blocks in a row before it, so that little is wasted, up to a limit. */
+/**
+ * The size of new free space: this share of the bytes appended since the last large block, up to a limit. So little is
+ * wasted if another large block removes it.
+ */
 const SPACE_SHARE = 1 / 4;
 const SPACE_BYTES_MAX = 2 ** 18;
 
