@@ -19,8 +19,9 @@ export class ByteWriter {
   at = 0;
   #view: DataView | undefined;
 
-  constructor(size = 256) {
-    this.bytes = new Uint8Array(size);
+  /** @param room the first buffer, or its size */
+  constructor(room: number | Uint8Array = 256) {
+    this.bytes = typeof room === 'number' ? new Uint8Array(room) : room;
   }
 
   /** Ensures room for `count` more bytes. */
@@ -34,7 +35,7 @@ export class ByteWriter {
 
   /** A view of `bytes`, until they are replaced by a larger buffer. */
   get view(): DataView {
-    return (this.#view ??= new DataView(this.bytes.buffer));
+    return (this.#view ??= new DataView(this.bytes.buffer, this.bytes.byteOffset));
   }
 
   byte(value: number): void {

@@ -1,6 +1,5 @@
 import { DurationHistogram } from '../../platform/duration-histogram.js';
 import { MemoirError } from '../../platform/errors.js';
-import { platform } from '../../platform/platform.js';
 import { runSteps, runStepsNow, settled, type Steps } from '../../platform/steps.js';
 import type {
   ByteLog,
@@ -32,6 +31,7 @@ import { FileSnapshotStore } from './snapshots/file-snapshot-store.js';
 import { SegmentWriter, type Group } from './segments/segment-writer.js';
 import { createSteps, ignoringErrors } from './files/atomic-write.js';
 import { removeObsolete } from './files/obsolete-files.js';
+import { BackgroundSync } from './background-sync.js';
 import { filePositionStore } from './files/file-position-store.js';
 
 /** A log in a folder: a sequence of segments, appended to by one writer. */
@@ -63,11 +63,9 @@ export class FileLog implements ByteLog {
   #isResetInDoubt = false;
   /** Segments removed from the log whose files may still exist, oldest first. */
   readonly #removed = new Set<string>();
-  /** The running append or reset, and the running background sync. */
+  /** The last append, reset or rewrite, which may be running. Its caller gets its error. */
   #running: Promise<unknown> = Promise.resolve();
-  #sync: Promise<void> | undefined;
-  /** The scheduled sync, and when it is due. */
-  #nextSync: { readonly at: number; readonly cancel: () => void } | undefined;
+  readonly #backgroundSync: BackgroundSync;
   #closed: Promise<void> | undefined;
 
   constructor(settings: FileLogSettings, found: RecoveredLog, lock: WriterLock, warning: MemoirError | undefined) {
@@ -81,13 +79,15 @@ export class FileLog implements ByteLog {
     this.positions = filePositionStore(host.disk, dir);
     this.#lock = lock;
     this.#access = accessTo(host.disk, lock);
+    this.#backgroundSync = new BackgroundSync(host, settings.everyMs, () =>
+      runSteps(this.#tail!.sync()).catch((cause: unknown) => this.#failAfterAck(cause)),
+    );
     const { blocking } = host.disk;
     if (blocking !== undefined) {
       const access = syncAccessTo(blocking, lock);
       this.appendSync = (bodies, schema) => {
         runStepsNow(this.#append(access, bodies, schema));
-        // The timer cannot sync before the program returns to the event loop.
-        if (this.#nextSync !== undefined && platform.elapsed() > this.#nextSync.at) runStepsNow(this.#syncNow());
+        if (this.#backgroundSync.isOverdue) runStepsNow(this.#syncNow());
       };
     }
     lock.onLost = (error) => this.#loseFolder(error);
@@ -112,15 +112,11 @@ export class FileLog implements ByteLog {
   }
 
   append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
-    const appended = runSteps(this.#append(this.#access, bodies, schema, isAlone));
-    this.#running = appended.catch(() => undefined);
-    return appended;
+    return (this.#running = runSteps(this.#append(this.#access, bodies, schema, isAlone)));
   }
 
   begin(start: LogStart): Promise<void> {
-    const begun = this.#resetNow(start);
-    this.#running = begun.catch(() => undefined);
-    return begun;
+    return (this.#running = this.#resetNow(start));
   }
 
   read(from: number, to = this.head): AsyncIterable<Entry> {
@@ -130,7 +126,8 @@ export class FileLog implements ByteLog {
   async rewrite(change: LogChange): Promise<LogRewrite> {
     const { host, dir } = this.#settings;
     this.#assertUsable();
-    for (let ended: Promise<unknown> | undefined; ended !== this.#running;) await (ended = this.#running);
+    for (let ended: Promise<unknown> | undefined; ended !== this.#running;)
+      await Promise.allSettled([(ended = this.#running)]);
     // The present segments do not grow while they are written again.
     this.#startsSegment = true;
     const segments = (): readonly Segment[] => this.#list.all;
@@ -139,11 +136,7 @@ export class FileLog implements ByteLog {
       throw toMemoirError(error, `cannot rewrite the log in ${dir}, which is unchanged`);
     });
     return {
-      commit: (body, schema) => {
-        const replaced = this.#replaceNow(rewrite, body, schema);
-        this.#running = replaced.catch(() => undefined);
-        return replaced;
-      },
+      commit: (body, schema) => (this.#running = this.#replaceNow(rewrite, body, schema)),
       cancel: () => rewrite.cancel(),
     };
   }
@@ -175,7 +168,8 @@ export class FileLog implements ByteLog {
     checkBodies(bodies, this.head);
     let tail: SegmentWriter;
     try {
-      tail = yield* this.#tailFor(access, schema);
+      const segment = this.#segmentFor(schema);
+      tail = this.#tail?.segment === segment ? this.#tail : yield* this.#openTail(access, segment);
     } catch (error) {
       // earlier entries may be in doubt, but these were certainly not written
       return this.#fail('LogRefused', error instanceof MemoirError ? (error.cause ?? error) : error);
@@ -188,9 +182,9 @@ export class FileLog implements ByteLog {
     }
     try {
       // A failed sync is not retried: the operating system may have dropped the dirty pages, and would report success.
-      if (this.#settings.policy === 'always') yield* tail.sync();
+      if (this.#settings.policy === 'always' && !tail.writesThrough) yield* tail.sync();
       // A process that takes over keeps all entries that were written while this one held the lock.
-      yield* this.#assertReadable(access, tail, group);
+      if (!tail.isAtPath() || !this.#lock.isFresh(access.disk)) yield* this.#assertReadable(access, tail, group);
     } catch (error) {
       this.#fail('OutcomeUnknown', error);
     }
@@ -198,7 +192,7 @@ export class FileLog implements ByteLog {
     if (this.#failure !== undefined) this.#fail('OutcomeUnknown', this.#failure.cause);
     tail.advance(group);
     this.#last = tail.segment.last;
-    if (this.#settings.policy === 'timed') this.#syncLater();
+    if (this.#settings.policy === 'timed') this.#backgroundSync.schedule();
   }
 
   async #resetNow({ lineage, offset, snapshot }: LogStart): Promise<void> {
@@ -212,9 +206,7 @@ export class FileLog implements ByteLog {
       this.#isResetInDoubt = true;
       this.#fail('OutcomeUnknown', error);
     }
-    this.#nextSync?.cancel();
-    this.#nextSync = undefined;
-    await this.#sync;
+    await this.#backgroundSync.stop();
     // The file has been removed, so errors in closing it do not matter.
     await this.#dropTail();
     this.#list.resetTo(offset);
@@ -258,14 +250,18 @@ export class FileLog implements ByteLog {
     if (this.#failure !== undefined) throw this.#refused();
   }
 
-  /** The writer of the newest segment, or of a new one if that is full or has another schema, lineage or policy. */
-  *#tailFor({ disk, assertHeld }: Access, schema: WrittenSchema): Steps<SegmentWriter> {
-    const { dir, policy, segmentBytes } = this.#settings;
+  /** The newest segment, or a new one if that is full or has another schema, lineage or policy. */
+  #segmentFor(schema: WrittenSchema): Segment {
+    const { policy, segmentBytes } = this.#settings;
     const { newest } = this.#list;
     const isFull = this.#startsSegment || (newest?.size ?? 0) >= segmentBytes;
-    const segment = nextSegment(newest, isFull, { lineage: this.lineage, policy, schema, last: this.#last });
-    if (this.#tail !== undefined && segment === newest) return this.#tail;
-    if (segment !== newest) {
+    return nextSegment(newest, isFull, { lineage: this.lineage, policy, schema, last: this.#last });
+  }
+
+  /** Opens a segment for appends, and creates it if it is new. */
+  *#openTail({ disk, assertHeld }: Access, segment: Segment): Steps<SegmentWriter> {
+    const { dir } = this.#settings;
+    if (segment !== this.#list.newest) {
       yield* this.#closeTail();
       yield* createSteps(disk, dir, segment.name, segment.header.bytes);
       this.#list.add(segment);
@@ -310,9 +306,7 @@ export class FileLog implements ByteLog {
 
   /** Syncs appended entries, unless each append does so. */
   *#syncNow(): Steps<void> {
-    this.#nextSync?.cancel();
-    this.#nextSync = undefined;
-    yield* settled(this.#sync);
+    yield* settled(this.#backgroundSync.stop());
     if (this.#settings.policy === 'always' || this.#tail === undefined) return;
     if (this.#failure !== undefined) throw this.#refused();
     try {
@@ -329,21 +323,6 @@ export class FileLog implements ByteLog {
     await this.#access.assertHeld();
     await runSteps(this.#syncNow());
     this.#startsSegment = this.#list.isNewestLarge;
-  }
-
-  #syncLater(): void {
-    const { host, everyMs } = this.#settings;
-    if (this.#nextSync !== undefined) return;
-    const cancel = host.after(everyMs, () => {
-      this.#nextSync = undefined;
-      const syncing = runSteps(this.#tail!.sync())
-        .catch((cause: unknown) => this.#failAfterAck(cause))
-        .finally(() => {
-          if (this.#sync === syncing) this.#sync = undefined;
-        });
-      this.#sync = syncing;
-    });
-    this.#nextSync = { at: platform.elapsed() + everyMs, cancel };
   }
 
   /**
@@ -379,11 +358,10 @@ export class FileLog implements ByteLog {
 
   async #closeNow(): Promise<void> {
     const { host, dir } = this.#settings;
-    await this.#running;
+    await Promise.allSettled([this.#running]);
     try {
       if (this.#failure === undefined) await runSteps(this.#syncNow());
-      this.#nextSync?.cancel();
-      await this.#sync;
+      await this.#backgroundSync.stop();
       if (this.#tail !== undefined) await runSteps(this.#tail.close());
       this.#tail = undefined;
       if (this.#failedAfterAck) throw this.#refused();

@@ -1,6 +1,7 @@
 import { settled, type Steps } from '../../../platform/steps.js';
 import { writeSteps } from '../files/atomic-write.js';
 import { hasCode, type DiskFile, type SyncDiskFile } from '../host/disk.js';
+import type { BufferPool } from './buffer-pool.js';
 import {
   FREE_SPACE_BYTES_MIN,
   FREE_SPACE_HEAD_BYTES,
@@ -31,6 +32,7 @@ const SPACE_BYTES_MAX = 2 ** 18;
 export class SegmentFile {
   readonly #file: DiskFile | SyncDiskFile;
   readonly #syncMarker: Uint8Array;
+  readonly #buffers: BufferPool;
   /** The size of the file if it has free space, or else 0. */
   #end = 0;
   /** The small blocks since the last large one, and their size. */
@@ -38,9 +40,10 @@ export class SegmentFile {
   #smallBytes = 0;
   #isDiskFull = false;
 
-  constructor(file: DiskFile | SyncDiskFile, syncMarker: Uint8Array) {
+  constructor(file: DiskFile | SyncDiskFile, syncMarker: Uint8Array, buffers: BufferPool) {
     this.#file = file;
     this.#syncMarker = syncMarker;
+    this.#buffers = buffers;
   }
 
   /**
@@ -49,38 +52,53 @@ export class SegmentFile {
    *
    * @param mayBlock whether a write over free space may block the event loop
    */
-  *append(block: Uint8Array, at: number, mayBlock: boolean): Steps<void> {
+  append(block: Uint8Array, at: number, mayBlock: boolean): Steps<void> {
     const isSmall = block.length <= OVERWRITE_BYTES_MAX;
     this.#smallBlocks = isSmall ? this.#smallBlocks + 1 : 0;
     this.#smallBytes = isSmall ? this.#smallBytes + block.length : 0;
     const canOverwrite = this.#smallBlocks > SMALL_BLOCKS && !this.#isDiskFull && this.#file.writesThrough === true;
-    if (canOverwrite && (yield* this.#overwrite(block, at, mayBlock))) return;
+    if (!canOverwrite) return this.#writeAtEnd(block, at);
+    const rest = this.#end - at - block.length;
+    if (rest < FREE_SPACE_BYTES_MIN) return this.#writeWithFreeSpace(block, at, mayBlock);
+    const head = freeSpaceHead(rest);
+    return writeSteps(this.#file, this.#join(block, head, block.length + head.length), at, mayBlock);
+  }
+
+  /** Writes a block with nothing after it. */
+  *#writeAtEnd(block: Uint8Array, at: number): Steps<void> {
     if (this.#end > at) yield* settled(this.#file.truncate(at));
     this.#end = 0;
     yield* writeSteps(this.#file, block, at);
   }
 
-  /** Writes a block and the head of the free space after it. Returns false if the disk has no room for free space. */
-  *#overwrite(block: Uint8Array, at: number, mayBlock: boolean): Steps<boolean> {
+  /** Writes a block, and new free space after it if the disk has room. */
+  *#writeWithFreeSpace(block: Uint8Array, at: number, mayBlock: boolean): Steps<void> {
     const to = at + block.length;
-    const isEnough = this.#end - to >= FREE_SPACE_BYTES_MIN;
     const space = Math.max(FREE_SPACE_BYTES_MIN, Math.min(SPACE_BYTES_MAX, this.#smallBytes * SPACE_SHARE));
-    const end = isEnough ? this.#end : Math.ceil((to + space) / SECTOR_BYTES) * SECTOR_BYTES;
-    const head = freeSpaceHead(end - to);
-    const bytes = new Uint8Array(isEnough ? block.length + head.length : end - at);
-    bytes.set(block);
-    bytes.set(head, block.length);
-    if (!isEnough) bytes.set(this.#syncMarker, bytes.length - this.#syncMarker.length);
-    this.#end = 0;
+    this.#end = Math.ceil((to + space) / SECTOR_BYTES) * SECTOR_BYTES;
+    const bytes = this.#join(block, freeSpaceHead(this.#end - to), this.#end - at);
+    bytes.set(this.#syncMarker, bytes.length - this.#syncMarker.length);
     try {
       yield* writeSteps(this.#file, bytes, at, mayBlock);
     } catch (error) {
-      if (isEnough || !isNoSpace(error)) throw error;
+      if (!isNoSpace(error)) throw error;
       this.#isDiskFull = true;
+      // A part of it may be there.
+      yield* this.#writeAtEnd(block, at);
     }
-    // After a failure, a part of it may be there.
-    this.#end = end;
-    return !this.#isDiskFull;
+  }
+
+  /** A block, the head of the free space after it, and zeros up to a length. */
+  #join(block: Uint8Array, head: Uint8Array, length: number): Uint8Array {
+    const bytes = this.#buffers.allocate(length);
+    bytes.set(block);
+    bytes.set(head, block.length);
+    return bytes;
+  }
+
+  /** Call when an append has failed: what follows the entries is then unknown. */
+  forgetFreeSpace(): void {
+    this.#end = 0;
   }
 
   /** Removes the free space, durably. Leaves the file alone if there is something else after the entries. */

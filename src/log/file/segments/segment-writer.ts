@@ -6,6 +6,7 @@ import { hasCode, type Disk, type DiskFile, type SyncDisk, type SyncDiskFile } f
 import type { Host } from '../host/host.js';
 import type { DurationHistogram } from '../../../platform/duration-histogram.js';
 import { platform } from '../../../platform/platform.js';
+import { BufferPool } from './buffer-pool.js';
 import { HashChain, type EntryRef } from './hash-chain.js';
 import { isNoSpace, SegmentFile } from './segment-file.js';
 import { saltFor, type Salt } from './segment-header.js';
@@ -25,8 +26,11 @@ export interface Group {
 export class SegmentWriter {
   readonly segment: Segment;
   readonly path: string;
+  /** Whether written entries are durable without `sync`. */
+  readonly writesThrough: boolean;
   readonly #disk: Disk | SyncDisk;
   readonly #file: DiskFile | SyncDiskFile;
+  readonly #buffers = new BufferPool();
   readonly #blocks: SegmentFile;
   readonly #inode: string | undefined;
   readonly #digest: Digest;
@@ -49,7 +53,8 @@ export class SegmentWriter {
     this.path = path;
     this.#disk = disk;
     this.#file = file;
-    this.#blocks = new SegmentFile(file, segment.header.syncMarker);
+    this.writesThrough = file.writesThrough === true;
+    this.#blocks = new SegmentFile(file, segment.header.syncMarker, this.#buffers);
     this.#inode = inode;
     this.#digest = host.digest;
     this.#salt = saltFor(segment.header, host);
@@ -75,19 +80,20 @@ export class SegmentWriter {
 
   /** Encodes entries that follow the newest one. */
   encode(bodies: readonly Uint8Array[]): Group {
-    return encodeGroup(bodies, this.segment.last, this.segment.header.syncMarker, this.#digest, this.#salt);
+    const { last, header } = this.segment;
+    return encodeGroup(bodies, last, header.syncMarker, this.#digest, this.#salt, this.#buffers);
   }
 
-  /** Writes entries. They are durable only after `sync`. */
+  /** Writes entries. Unless it `writesThrough`, they are durable only after `sync`. */
   *write({ block, count }: Group, mayBlock: boolean): Steps<void> {
     const start = platform.elapsed();
     yield* this.#blocks.append(block, this.segment.size, mayBlock && count === 1);
-    if (this.#file.writesThrough === true) this.#syncs.record(platform.elapsed() - start);
+    if (this.writesThrough) this.#syncs.record(platform.elapsed() - start);
   }
 
   /** Whether the file was removed or replaced, so that nobody can read the entries that were written. */
   *findLoss({ block }: Group): Steps<'removed' | 'replaced' | undefined> {
-    if (this.#inode === undefined || this.#isThere()) return undefined;
+    if (this.isAtPath()) return undefined;
     try {
       if ((yield* settled(this.#disk.identity!(this.path))).inode === this.#inode) return undefined;
       // Some file systems give a file another inode now and then.
@@ -105,8 +111,12 @@ export class SegmentWriter {
     }
   }
 
-  /** Looks only now and then whether it is the same file, since that takes as long as all else that an append does. */
-  #isThere(): boolean {
+  /**
+   * A quick check for each append; if it fails, `findLoss` tells why. It looks only now and then whether it is the same
+   * file, since that takes as long as all else that an append does.
+   */
+  isAtPath(): boolean {
+    if (this.#inode === undefined) return true;
     const now = platform.elapsed();
     if (now - this.#foundAt < REPLACED_MS) return this.#disk.exists?.(this.path) === true;
     const isThere = this.#file.isAt?.(this.path) === true;
@@ -116,9 +126,10 @@ export class SegmentWriter {
 
   /** Removes what a failed write left; returns true if that is certain. */
   *undoWrite(cause: unknown): Steps<boolean> {
+    this.#blocks.forgetFreeSpace();
     // Other errors may be those of the sync, and later ones may report success without having written anything. XFS
     // passes on what the device reports, such as ENODATA or ETIMEDOUT: see `blk_errors` in Linux.
-    if (this.#file.writesThrough === true && !isNoSpace(cause)) return false;
+    if (this.writesThrough && !isNoSpace(cause)) return false;
     try {
       yield* settled(this.#file.truncate(this.segment.size));
       yield* settled(this.#file.sync());
@@ -134,7 +145,6 @@ export class SegmentWriter {
   }
 
   *sync(): Steps<void> {
-    if (this.#file.writesThrough === true) return;
     const start = platform.elapsed();
     yield* settled(this.#file.sync());
     this.#syncs.record(platform.elapsed() - start);
@@ -156,11 +166,13 @@ export function encodeGroup(
   syncMarker: Uint8Array,
   digest: Digest,
   salt?: Salt,
+  buffers?: BufferPool,
 ): Group {
   const last = new HashChain(after, digest);
   const overhead = FRAME_OVERHEAD_BYTES + (salt === undefined ? 0 : DIGEST_BYTES);
   const size = bodies.reduce((sum, body) => sum + body.length + overhead, 0);
-  const to = new ByteWriter(BLOCK_OVERHEAD_BYTES_MAX + size);
+  const room = BLOCK_OVERHEAD_BYTES_MAX + size;
+  const to = new ByteWriter(buffers?.allocate(room) ?? room);
   beginBlock(to, bodies.length, size);
   for (const body of bodies) {
     const { at } = to;
