@@ -7,9 +7,19 @@ import { isThenable } from './promises.js';
  */
 export type Steps<A> = Generator<unknown, A, unknown>;
 
+const RESULT = Symbol('result');
+
+/** Like `Promise.resolve`, but `settled` takes the value without waiting, so that the steps are not suspended. */
+export function resolvedNow<A>(value: A): Promise<A> {
+  const promise: Promise<A> & { [RESULT]?: A } = Promise.resolve(value);
+  promise[RESULT] = value;
+  return promise;
+}
+
 /** Waits for a value if it is a promise. */
 export function* settled<A>(value: A): Steps<Awaited<A>> {
-  return (isThenable(value) ? yield value : value) as Awaited<A>;
+  if (!isThenable(value)) return value as Awaited<A>;
+  return (RESULT in value ? value[RESULT] : yield value) as Awaited<A>;
 }
 
 export async function runSteps<A>(steps: Steps<A>): Promise<A> {

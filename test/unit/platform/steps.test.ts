@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { runSteps, runStepsNow, settled, type Steps } from '../../../src/platform/steps.js';
+import { resolvedNow, runSteps, runStepsNow, settled, type Steps } from '../../../src/platform/steps.js';
 
 /** Adds the values that a function returns, and counts those that it throws. */
 function* sum(valueAt: (i: number) => number | Promise<number>): Steps<string> {
@@ -24,6 +24,11 @@ it('steps give the same result with promises and without', async () => {
   expect(runStepsNow(sum(valueAt))).toBe('5, 1 failed');
   expect(await runSteps(sum(valueAt))).toBe('5, 1 failed');
   expect(await runSteps(sum((i) => Promise.resolve(i).then((value) => valueAt(value))))).toBe('5, 1 failed');
+});
+
+it('steps do not wait for a promise of `resolvedNow`, which is a promise for everyone else', async () => {
+  expect(runStepsNow(sum(resolvedNow))).toBe('6, 0 failed');
+  expect(await runSteps(sum((i) => resolvedNow(i).then((value) => 2 * value)))).toBe('12, 0 failed');
 });
 
 it('synchronous steps refuse to wait', () => {

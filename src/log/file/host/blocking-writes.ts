@@ -1,27 +1,35 @@
-import { setImmediate } from 'node:timers/promises';
+import { performance } from 'node:perf_hooks';
+import { setImmediate } from 'node:timers';
+
+import { resolvedNow } from '../../../platform/steps.js';
 
 /** Captured at load: a test's fake timers can replace the import, and a commit would then wait for them. */
-const nextTurn = setImmediate;
+const inNextTurn = setImmediate;
 
 /**
  * Writes block only while they take less than this on average, in ms: on a slower disk, blocking would gain little. A
- * lower limit would exclude fast disks, too, since a write through the pool takes 0.5 ms on a busy machine. It also
- * limits the time of all blocking writes between two turns of the event loop.
+ * lower limit would exclude fast disks, too, since a write through the pool takes 0.5 ms on a busy machine.
  */
 const DURATION_MAX = 1;
 
-/** The limit for the average time between two writes, in ms. That includes all other work of the event loop. */
-const GAP_MAX = 0.25;
+/**
+ * The limit for the average time between two writes, in ms. That includes all other work of the event loop. After a
+ * write in the pool, the next transaction alone can take 0.3 ms, since the caches of the processor are cold. With a
+ * limit near that, writes would stay in the pool once they are there.
+ */
+const GAP_MAX = 1;
 
 /** The weight of the newest value in the averages. */
 const WEIGHT = 1 / 16;
 
 /** The average gap after a long pause, or after a write that must not block. Some 15 writes follow before one does. */
-const GAP_AT_START = 2 * GAP_MAX;
+const GAP_AT_START = 2.5 * GAP_MAX;
 
-/** After a turn of the event loop that was shorter than this, in ms, the loop is idle, and needs fewer turns. */
-const IDLE_TURN = 0.05;
-const WRITES_PER_IDLE_TURN = 4;
+/** The event loop is idle while its turns have no I/O and are shorter than this, in ms. An empty one can take 0.1. */
+const IDLE_TURN = 0.25;
+
+/** An idle event loop turns after the first blocking write that ends this long after the last turn, in ms. */
+const SLICE_MAX = 1;
 
 /** Writes in progress, to any file. */
 let running = 0;
@@ -40,44 +48,95 @@ export interface Write {
  */
 export class BlockingWrites {
   readonly #elapsed: () => number;
+  readonly #countEvents: () => number;
   /** Moving averages, in ms. The disk counts as slow until it has proved otherwise. */
   #duration = DURATION_MAX;
   #gap = GAP_AT_START;
   #lastEnd: number;
-  #writesBeforeTurn = 0;
+  /** The I/O events up to the last turn of the event loop, and whether that turn had any besides the end of a write. */
+  #events = 0;
+  #hadIo = false;
+  /** When the event loop last had other work, and when it has to turn again. */
+  #busyAt: number;
+  #turnAt: number;
 
-  /** @param elapsed monotonic time in ms */
-  constructor(elapsed: () => number) {
+  /** @param elapsed monotonic time in ms @param countEvents the I/O events that the event loop has handled */
+  constructor(elapsed: () => number, countEvents = countLoopEvents) {
     this.#elapsed = elapsed;
-    this.#lastEnd = elapsed();
+    this.#countEvents = countEvents;
+    this.#lastEnd = this.#busyAt = this.#turnAt = elapsed();
   }
 
-  async run({ blocking, inPool }: Write): Promise<number> {
+  run({ blocking, inPool }: Write): Promise<number> {
     const start = this.#elapsed();
-    // Writes to several files are faster in the pool, where they overlap.
-    if (blocking === undefined || running > 0) this.#gap = GAP_AT_START;
-    else this.#gap = Math.min(GAP_AT_START, average(this.#gap, start - this.#lastEnd));
-    const blocks = blocking !== undefined && this.#duration < DURATION_MAX && this.#gap < GAP_MAX;
+    // Other writes and other I/O overlap with a write in the pool. If they are rare, as the heartbeats of the lock are,
+    // they hardly change the average.
+    const gap = running > 0 || this.#hadIo ? GAP_AT_START : start - this.#lastEnd;
+    this.#gap = blocking === undefined ? GAP_AT_START : Math.min(GAP_AT_START, average(this.#gap, gap));
+    if (blocking === undefined) return this.#runInPool(inPool, undefined);
+    if (running > 0 || this.#duration >= DURATION_MAX || this.#gap >= GAP_MAX) return this.#runInPool(inPool, start);
+    try {
+      const count = blocking();
+      this.#end(start);
+      return this.#lastEnd < this.#turnAt ? resolvedNow(count) : this.#afterTurn(count);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  async #runInPool(write: Write['inPool'], start: number | undefined): Promise<number> {
     running++;
     try {
-      const count = blocks ? blocking() : await inPool();
-      this.#lastEnd = this.#elapsed();
-      if (blocking !== undefined) this.#duration = average(this.#duration, this.#lastEnd - start);
-      if (blocks && --this.#writesBeforeTurn <= 0) await this.#turn();
+      const count = await write();
+      this.#end(start);
+      this.#checkIo(1);
       return count;
     } finally {
       running--;
     }
   }
 
-  /** Lets timers and I/O run. Transactions that arrive meanwhile form the next group. */
-  async #turn(): Promise<void> {
-    await nextTurn();
-    const isIdle = this.#elapsed() - this.#lastEnd < IDLE_TURN;
-    this.#writesBeforeTurn = isIdle ? Math.min(WRITES_PER_IDLE_TURN, Math.floor(DURATION_MAX / this.#duration)) : 1;
+  /** @param start undefined for a write that must not block, whose duration says nothing about those that may */
+  #end(start: number | undefined): void {
+    this.#lastEnd = this.#elapsed();
+    if (start !== undefined) this.#duration = average(this.#duration, this.#lastEnd - start);
+  }
+
+  /** Lets timers and I/O run before a write ends. Transactions that arrive meanwhile form the next group. */
+  #afterTurn(count: number): Promise<number> {
+    running++;
+    // A turn with `node:timers/promises` takes half as long again.
+    return new Promise((resolve) => {
+      inNextTurn(() => {
+        running--;
+        this.#scheduleTurn();
+        resolve(count);
+      });
+    });
+  }
+
+  /** Call after a turn. New work then waits no longer than the event loop has been idle, and for one more write. */
+  #scheduleTurn(): void {
+    const now = this.#elapsed();
+    this.#checkIo(0);
+    if (this.#hadIo || now - this.#lastEnd >= IDLE_TURN) this.#busyAt = now;
+    this.#turnAt = now + Math.min(SLICE_MAX, now - this.#busyAt);
+  }
+
+  /** @param own 1 after a write in the pool: libuv counts the event that ends it only after its callback has run */
+  #checkIo(own: number): void {
+    const events = this.#countEvents();
+    this.#hadIo = events > this.#events;
+    this.#events = events + own;
   }
 }
 
 function average(before: number, value: number): number {
   return before + (value - before) * WEIGHT;
+}
+
+/** See `uvMetricsInfo` in https://nodejs.org/api/perf_hooks.html. Always 0 in runtimes that lack it. */
+function countLoopEvents(): number {
+  const timing = performance.nodeTiming as Partial<typeof performance.nodeTiming> | undefined;
+  return timing?.uvMetricsInfo?.events ?? 0;
 }

@@ -1,16 +1,25 @@
-import { describe, expect, it } from 'vitest';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { stat } from 'node:fs/promises';
+
+import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { BlockingWrites } from '../../../../../src/log/file/host/blocking-writes.js';
 
 /** Writes with a simulated clock. */
 function writer() {
-  const clock = { now: 0 };
-  const writes = new BlockingWrites(() => clock.now);
+  const clock = { now: 0, events: 0 };
+  const writes = new BlockingWrites(
+    () => clock.now,
+    () => clock.events,
+  );
   /** Makes writes one after the other, and returns for each whether it has blocked. */
-  async function write(count: number, { ms = 0.15, gap = 0.05, mayBlock = true } = {}) {
+  async function write(count: number, { ms = 0.15, gap = 0.05, mayBlock = true, events = 0 } = {}) {
     const blocked: boolean[] = [];
     const takeTime = (blocks: boolean) => {
       clock.now += ms;
+      // The end of a write in the pool is an event, too.
+      clock.events += events + (blocks ? 0 : 1);
       return blocked.push(blocks);
     };
     for (let i = 0; i < count; i++) {
@@ -46,7 +55,8 @@ describe('a write', () => {
 
   it.each([
     ['the disk is slow', { ms: 1.2 }],
-    ['the program does other work in between', { gap: 0.3 }],
+    ['the program does other work in between', { gap: 1.2 }],
+    ['the event loop has other I/O', { events: 1 }],
     ['it must not', { mayBlock: false }],
   ])('never blocks if %s', async (_, conditions) => {
     expect(await writer().write(500, conditions)).not.toContain(true);
@@ -75,6 +85,34 @@ describe('a write', () => {
     expect(await write(100)).toContain(true);
   });
 
+  it('blocks again at once after a single write to another file', async () => {
+    const [{ writes }, { write }] = [writer(), writer()];
+    await write(100);
+    let end!: (count: number) => void;
+    const other = writes.run({ blocking: undefined, inPool: () => new Promise((resolve) => (end = resolve)) });
+    expect(await write(1)).toEqual([false]);
+    end(1);
+    await other;
+    expect(await write(20)).not.toContain(false);
+  });
+
+  it('leaves the pool although transactions are slower there', async () => {
+    expect((await writer().write(100, { ms: 0.6, gap: 0.35 })).slice(20)).not.toContain(false);
+  });
+
+  it('goes on blocking through a little I/O, but not through more', async () => {
+    const { write } = writer();
+    await write(100);
+    expect([...(await write(5, { events: 1 })), ...(await write(50))]).not.toContain(false);
+    expect((await write(100, { events: 1 })).slice(20)).not.toContain(true);
+  });
+
+  it('goes on blocking after a garbage collection', async () => {
+    const { write } = writer();
+    await write(100);
+    expect([...(await write(1, { gap: 8 })), ...(await write(20))]).not.toContain(false);
+  });
+
   it('does not block because another file is fast', async () => {
     const [fast, slow] = [writer(), writer()];
     for (let i = 0; i < 10; i++) {
@@ -95,28 +133,58 @@ describe('a write', () => {
 });
 
 describe('the event loop', () => {
-  it('turns after every fourth blocking write if it is idle', async () => {
-    const { write } = writer();
-    await write(100);
-    expect(await turnsDuring(() => write(100))).toBe(25);
-  });
-
   it.each([
-    [0.4, 50],
-    [0.9, 100],
-  ])('turns more often if writes take %f ms', async (ms, turns) => {
+    [0.125, 12],
+    [0.25, 24],
+    [0.875, 48],
+  ])('turns every millisecond if it is idle and writes take %f ms', async (ms, turns) => {
     const { write } = writer();
-    await write(100, { ms });
-    expect(await turnsDuring(() => write(100, { ms }))).toBe(turns);
+    await write(100, { ms, gap: 0 });
+    expect(await turnsDuring(() => write(96, { ms, gap: 0 }))).toBe(turns);
   });
 
-  it('turns after each one if it has other work', async () => {
+  it('turns after each write if it has other work', async () => {
     const { clock, write } = writer();
     await write(100);
-    const turns = await turnsDuring(
-      () => write(100),
-      () => (clock.now += 0.1),
-    );
-    expect(turns).toBeGreaterThan(95);
+    const turnsWithWork = (count: number) =>
+      turnsDuring(
+        () => write(count),
+        () => (clock.now += 0.3),
+      );
+    await turnsWithWork(20);
+    expect(await turnsWithWork(100)).toBe(100);
   });
+
+  it('waits no longer for its next turn than it has been idle', async () => {
+    const { clock, write } = writer();
+    const quick = { ms: 0.125, gap: 0 };
+    await write(100, quick);
+    const turns: number[] = [];
+    clock.events++;
+    await turnsDuring(
+      () => write(60, quick),
+      () => turns.push(clock.now),
+    );
+    expect(turns.slice(1, 7).map((at, i) => at - turns[i]!)).toEqual([0.125, 0.125, 0.25, 0.5, 1, 1]);
+  });
+});
+
+it('finds out from Node whether the event loop has other I/O', async () => {
+  let now = 0;
+  const writes = new BlockingWrites(() => now);
+  async function shareOfBlocking(beforeEach = () => {}) {
+    let blocked = 0;
+    for (let i = 0; i < 500; i++) {
+      beforeEach();
+      now += 0.25;
+      await writes.run({ blocking: () => ++blocked, inPool: async () => (await stat('.')).size });
+    }
+    return blocked / 500;
+  }
+  const socket = createSocket('udp4').bind(0, '127.0.0.1');
+  onTestFinished(() => void socket.close());
+  await once(socket, 'listening');
+
+  expect(await shareOfBlocking()).toBeGreaterThan(0.8);
+  expect(await shareOfBlocking(() => socket.send('x', socket.address().port, '127.0.0.1'))).toBeLessThan(0.2);
 });
