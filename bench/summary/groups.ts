@@ -16,7 +16,9 @@ export interface Group {
   readonly title: string;
   /** The most rounds. There are fewer if time is short. */
   readonly rounds: number;
-  /** How long the fewest rounds take on the machine of docs/performance.md, in s. Earlier groups leave this time. */
+  /** Whether a round takes so long that a slow machine may have time for only one. */
+  readonly isLong?: boolean;
+  /** How long three rounds take on the machine of docs/performance.md, in s. Earlier groups leave this time. */
   readonly seconds: number;
   /** Prepares a store that all rounds use. */
   readonly prepare?: (peer: string) => void;
@@ -58,7 +60,7 @@ export function groupsOf(sizes: Sizes): Readonly<Record<GroupName, Group>> {
       seconds: 10,
       measure: () => [{ ms: launch('live', casesOf(sizes.smoke).affected).figures['ns']! / 1e6 }],
     },
-    many: inMemory(sizes.many, 255),
+    many: { ...inMemory(sizes.many, 255), isLong: true },
   };
 }
 

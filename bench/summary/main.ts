@@ -18,7 +18,7 @@ const GO = 'go-memdb';
 
 const USAGE = `npm run bench -- [options]
   --only a,b              some of ${NAMES.join(', ')}
-  --rounds 9              rounds per case; the default is as many as ten minutes allow, from 3 to 9
+  --rounds 9              rounds per case; the default is as many as ten minutes allow, up to 9
   --dir bench/results     the disk to measure; a temporary folder is created there
   --smoke                 small sizes: only checks that everything runs`;
 
@@ -56,7 +56,7 @@ async function measured(
   const samples: Record<string, Times[]> = Object.fromEntries(peers.map((peer) => [peer, []]));
   for (const peer of peers) prepare?.(peer);
   const most = rounds ?? group.rounds;
-  const least = rounds ?? ROUNDS_MIN;
+  const least = rounds ?? (group.isLong === true ? 1 : ROUNDS_MIN);
   let took = 0;
   for (let round = 0; round < most && (round < least || performance.now() + took < 1000 * end); round++) {
     const begin = performance.now();
