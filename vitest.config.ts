@@ -29,6 +29,7 @@ const slow = [
   'folder-size',
   'forged-bytes',
   'fsm-contract',
+  'import',
   'index-history',
   'log-follower',
   'online-build',
@@ -36,6 +37,7 @@ const slow = [
   'projected-store-rows',
   'rebuild',
   'rollback-log',
+  'running-program',
   'settles-within',
   'shared-store',
   'shared-store-faults',
@@ -44,6 +46,7 @@ const slow = [
   'statistics',
   'stats',
   'studio',
+  'torn-group',
   'type-budget',
   'watch',
 ].flatMap((name) => [`test/${name}.test.ts`, `test/unit/**/${name}.test.ts`, `cli/test/${name}.test.ts`]);

@@ -7,6 +7,7 @@ import { expect, it } from 'vitest';
 
 import { compareKeys, type Key } from '../../../../../src/codecs/keys/key.js';
 import { createStore, table, type View } from '../../../../../src/index.js';
+import { runs } from '../../../../support/runs.js';
 import { TestRandom } from '../../../../support/test-random.js';
 
 const Item = t.strict({ id: t.number, group: t.union([t.string, t.number, t.null]), rank: t.number });
@@ -46,7 +47,9 @@ function readSome(reader: Reader, model: Model, random: TestRandom): () => void 
   };
 }
 
-it.each([1, 2, 3, 4])('rows are found by a part of their key after large transactions, seed %i', (seed) => {
+const SEEDS = Array.from({ length: runs(20) }, (_, i) => i + 1);
+
+it.each(SEEDS)('rows are found by a part of their key after large transactions, seed %i', (seed) => {
   const random = new TestRandom(seed);
   const store = createStore({ tables });
   let model: Model = new Map();
