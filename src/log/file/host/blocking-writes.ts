@@ -25,11 +25,14 @@ const WEIGHT = 1 / 16;
 /** The average gap after a long pause, or after a write that must not block. Some 15 writes follow before one does. */
 const GAP_AT_START = 2.5 * GAP_MAX;
 
-/** The event loop is idle while its turns have no I/O and are shorter than this, in ms. An empty one can take 0.1. */
-const IDLE_TURN = 0.25;
+/** The event loop is idle while its turns have no I/O and are shorter than this, in ms. An empty one takes 0.05. */
+const IDLE_TURN = 0.1;
 
 /** An idle event loop turns after the first blocking write that ends this long after the last turn, in ms. */
 const SLICE_MAX = 1;
+
+/** The most writes between two turns, since a test's fake timers can stop the clock. */
+const SLICE_WRITES_MAX = 16;
 
 /** Writes in progress, to any file. */
 let running = 0;
@@ -59,6 +62,7 @@ export class BlockingWrites {
   /** When the event loop last had other work, and when it has to turn again. */
   #busyAt: number;
   #turnAt: number;
+  #writesSinceTurn = 0;
 
   /** @param elapsed monotonic time in ms @param countEvents the I/O events that the event loop has handled */
   constructor(elapsed: () => number, countEvents = countLoopEvents) {
@@ -78,7 +82,8 @@ export class BlockingWrites {
     try {
       const count = blocking();
       this.#end(start);
-      return this.#lastEnd < this.#turnAt ? resolvedNow(count) : this.#afterTurn(count);
+      const isTurnDue = this.#lastEnd >= this.#turnAt || ++this.#writesSinceTurn >= SLICE_WRITES_MAX;
+      return isTurnDue ? this.#afterTurn(count) : resolvedNow(count);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -121,6 +126,7 @@ export class BlockingWrites {
     this.#checkIo(0);
     if (this.#hadIo || now - this.#lastEnd >= IDLE_TURN) this.#busyAt = now;
     this.#turnAt = now + Math.min(SLICE_MAX, now - this.#busyAt);
+    this.#writesSinceTurn = 0;
   }
 
   /** @param own 1 after a write in the pool: libuv counts the event that ends it only after its callback has run */

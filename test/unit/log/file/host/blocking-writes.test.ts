@@ -143,13 +143,19 @@ describe('the event loop', () => {
     expect(await turnsDuring(() => write(96, { ms, gap: 0 }))).toBe(turns);
   });
 
+  it('turns although the clock stands still', async () => {
+    const { write } = writer();
+    await write(100);
+    expect(await turnsDuring(() => write(160, { ms: 0, gap: 0 }))).toBe(10);
+  });
+
   it('turns after each write if it has other work', async () => {
     const { clock, write } = writer();
     await write(100);
     const turnsWithWork = (count: number) =>
       turnsDuring(
         () => write(count),
-        () => (clock.now += 0.3),
+        () => (clock.now += 0.11),
       );
     await turnsWithWork(20);
     expect(await turnsWithWork(100)).toBe(100);
