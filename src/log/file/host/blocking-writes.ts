@@ -22,8 +22,11 @@ const GAP_MAX = 1;
 /** The weight of the newest value in the averages. */
 const WEIGHT = 1 / 16;
 
-/** The average gap after a long pause, or after a write that must not block. Some 15 writes follow before one does. */
-const GAP_AT_START = 2.5 * GAP_MAX;
+/**
+ * What a pause counts as at most, so that a single one does not end the blocking. It is also the average at first, and
+ * after a write that must not block: some 15 writes then follow before one does.
+ */
+const LONG_GAP = 2.5 * GAP_MAX;
 
 /** The event loop is idle while its turns have no I/O and are shorter than this, in ms. An empty one takes 0.05. */
 const IDLE_TURN = 0.1;
@@ -54,7 +57,7 @@ export class BlockingWrites {
   readonly #countEvents: () => number;
   /** Moving averages, in ms. The disk counts as slow until it has proved otherwise. */
   #duration = DURATION_MAX;
-  #gap = GAP_AT_START;
+  #gap = LONG_GAP;
   #lastEnd: number;
   /** The I/O events up to the last turn of the event loop, and whether that turn had any besides the end of a write. */
   #events = 0;
@@ -75,8 +78,8 @@ export class BlockingWrites {
     const start = this.#elapsed();
     // Other writes and other I/O overlap with a write in the pool. If they are rare, as the heartbeats of the lock are,
     // they hardly change the average.
-    const gap = running > 0 || this.#hadIo ? GAP_AT_START : start - this.#lastEnd;
-    this.#gap = blocking === undefined ? GAP_AT_START : Math.min(GAP_AT_START, average(this.#gap, gap));
+    const gap = running > 0 || this.#hadIo ? LONG_GAP : Math.min(LONG_GAP, start - this.#lastEnd);
+    this.#gap = blocking === undefined ? LONG_GAP : average(this.#gap, gap);
     if (blocking === undefined) return this.#runInPool(inPool, undefined);
     if (running > 0 || this.#duration >= DURATION_MAX || this.#gap >= GAP_MAX) return this.#runInPool(inPool, start);
     try {

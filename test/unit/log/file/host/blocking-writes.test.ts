@@ -64,7 +64,6 @@ describe('a write', () => {
 
   it.each([
     ['the disk has stalled', { ms: 1000 }],
-    ['a pause', { gap: 3_600_000 }],
     ['one that must not block', { mayBlock: false }],
   ])('uses the pool for a while after %s', async (_, conditions) => {
     const { write } = writer();
@@ -107,10 +106,11 @@ describe('a write', () => {
     expect((await write(100, { events: 1 })).slice(20)).not.toContain(true);
   });
 
-  it('goes on blocking after a garbage collection', async () => {
+  it('goes on blocking after a single pause, but not if each write follows one', async () => {
     const { write } = writer();
     await write(100);
-    expect([...(await write(1, { gap: 8 })), ...(await write(20))]).not.toContain(false);
+    expect([...(await write(1, { gap: 3_600_000 })), ...(await write(20))]).not.toContain(false);
+    expect((await write(50, { gap: 20 })).slice(10)).not.toContain(true);
   });
 
   it('does not block because another file is fast', async () => {
