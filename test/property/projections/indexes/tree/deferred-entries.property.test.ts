@@ -47,7 +47,7 @@ function readSome(reader: Reader, model: Model, random: TestRandom): () => void 
   };
 }
 
-const SEEDS = Array.from({ length: runs(20) }, (_, i) => i + 1);
+const SEEDS = Array.from({ length: runs(40) }, (_, i) => i + 1);
 
 it.each(SEEDS)('rows are found by a part of their key after large transactions, seed %i', (seed) => {
   const random = new TestRandom(seed);
