@@ -23,8 +23,8 @@ const GAP_MAX = 1;
 const WEIGHT = 1 / 16;
 
 /**
- * What a pause counts as at most, so that a single one does not end the blocking. It is also the average at first, and
- * after a write that must not block: some 15 writes then follow before one does.
+ * Longer gaps count as this long, so that a single pause does not end the blocking. The average starts at this value,
+ * and is reset to it by a write that must not block: some 15 writes then follow before one does.
  */
 const LONG_GAP = 2.5 * GAP_MAX;
 
