@@ -49,7 +49,12 @@ async function textsOf(entries: AsyncIterable<Entry>): Promise<readonly string[]
 
 const filesIn = (folder: string): readonly string[] =>
   (readdirSync(folder, { recursive: true }) as string[]).filter((name) => statSync(join(folder, name)).isFile());
-const isInFolder = (text: string): boolean => filesIn(dir).some((name) => readFileSync(join(dir, name)).includes(text));
+
+/** Looks for the whole body: a random salt follows the text, and can make `secret 45` of `secret 4`. */
+function hasSecret(offset: number): boolean {
+  const body = Buffer.from(bodyOf(offset, `secret ${offset}`));
+  return filesIn(dir).some((name) => readFileSync(join(dir, name)).includes(body));
+}
 
 async function erase(log: ByteLog, offsets: readonly number[]) {
   const rewrite = await log.rewrite!(replacing(offsets));
@@ -60,14 +65,14 @@ describe('rewriting a log', () => {
   it('replaces entries, appends one, and leaves no byte of the old ones', async () => {
     const log = await plan().open();
     await appendEach(log, 40);
-    expect(isInFolder('secret 7')).toBe(true);
+    expect(hasSecret(7)).toBe(true);
     const { rewritten } = await erase(log, [7, 8, 40]);
     expect(rewritten.length).toBeGreaterThan(1);
     expect(log.head).toBe(41);
     const texts = await textsOf(log.read(1));
     expect(texts[6]).toContain('replaced');
     expect(texts[8]).toContain('secret 9');
-    for (const offset of [7, 8, 40]) expect(isInFolder(`secret ${offset}`)).toBe(false);
+    for (const offset of [7, 8, 40]) expect(hasSecret(offset)).toBe(false);
     await appendEach(log, 5);
     await log.close();
     expect(await plan().verify()).toMatchObject({ isWhole: true, isClean: true, floor: 1, head: 46 });
@@ -96,8 +101,9 @@ describe('rewriting a log', () => {
     await appendEach(log, 30);
     const rewrite = await log.rewrite!(replacing([5, 45]));
     await appendEach(log, 30);
+    expect(hasSecret(45)).toBe(true);
     await rewrite.commit(bodyOf(61, 'erased'), schema);
-    expect(isInFolder('secret 45')).toBe(false);
+    expect(hasSecret(45)).toBe(false);
     expect(await textsOf(log.read(1))).toHaveLength(61);
     await log.close();
     expect(await plan().verify()).toMatchObject({ isWhole: true, isClean: true, head: 61 });
@@ -168,10 +174,11 @@ describe('rewriting a log', () => {
     rmSync(dir, { recursive: true });
     cpSync(copy, dir, { recursive: true });
     rmSync(copy, { recursive: true });
+    expect(hasSecret(3)).toBe(true);
     const recovered = await fileLog({ dir, segmentBytes: 2000, isCopy: false }).open();
     expect(recovered.head).toBe(31);
     await recovered.close();
-    expect(isInFolder('secret 3\0')).toBe(false);
+    expect(hasSecret(3)).toBe(false);
     expect(readdirSync(dir).filter((name) => /^(?:aside|replace|erased)/.test(name))).toEqual([]);
     expect(await plan().verify()).toMatchObject({ isWhole: true, isClean: true, head: 31 });
   });
