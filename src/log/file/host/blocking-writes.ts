@@ -1,10 +1,13 @@
 import { performance } from 'node:perf_hooks';
-import { setImmediate } from 'node:timers';
+import { clearImmediate, setImmediate } from 'node:timers';
 
 import { resolvedNow } from '../../../platform/steps.js';
 
 /** Captured at load: a test's fake timers can replace the import, and a commit would then wait for them. */
 const inNextTurn = setImmediate;
+
+/** If the timers were fake at load already, no write blocks: it could not let the event loop turn. */
+const canTurn = hasRealTimers();
 
 /**
  * Writes block only while they take less than this on average, in ms: on a slower disk, blocking would gain little. A
@@ -80,7 +83,7 @@ export class BlockingWrites {
     // they hardly change the average.
     const gap = running > 0 || this.#hadIo ? LONG_GAP : Math.min(LONG_GAP, start - this.#lastEnd);
     this.#gap = blocking === undefined ? LONG_GAP : average(this.#gap, gap);
-    if (blocking === undefined) return this.#runInPool(inPool, undefined);
+    if (blocking === undefined || !canTurn) return this.#runInPool(inPool, undefined);
     if (running > 0 || this.#duration >= DURATION_MAX || this.#gap >= GAP_MAX) return this.#runInPool(inPool, start);
     try {
       const count = blocking();
@@ -142,6 +145,13 @@ export class BlockingWrites {
 
 function average(before: number, value: number): number {
   return before + (value - before) * WEIGHT;
+}
+
+/** Node returns an instance of its class `Immediate`: see https://nodejs.org/api/timers.html#class-immediate. */
+function hasRealTimers(): boolean {
+  const probe = inNextTurn(() => {});
+  clearImmediate(probe);
+  return (probe as object | undefined)?.constructor.name === 'Immediate';
 }
 
 /** See `uvMetricsInfo` in https://nodejs.org/api/perf_hooks.html. Always 0 in runtimes that lack it. */

@@ -32,12 +32,12 @@ function restoreMocks() {
 }
 
 /** A store on the real disk that counts the writes to its log, and those that were done when the call returned. */
-async function open(options: Partial<FileLogOptions> = {}) {
+async function open(options: Partial<FileLogOptions> = {}, base = nodeDisk) {
   const counts = { writes: 0, blocked: 0 };
   const disk: Disk = {
-    ...nodeDisk,
+    ...base,
     async open(path, ...how) {
-      const file = await nodeDisk.open(path, ...how);
+      const file = await base.open(path, ...how);
       if (!path.includes('log-')) return file;
       return {
         ...file,
@@ -107,6 +107,18 @@ it('a single writer goes on while a test has replaced the timers', async () => {
   await commit(300);
   restoreMocks();
   await store.close();
+  expect(store.head).toBe(300);
+});
+
+it('a single writer goes on if a test has replaced the timers before it loaded memoir', async () => {
+  vi.doMock('node:timers', () => ({ setImmediate: () => ({}), clearImmediate: () => {} }));
+  vi.resetModules();
+  const loaded = await import('../../../../src/log/file/host/node-disk.js');
+  vi.doUnmock('node:timers');
+  const { store, counts, commit } = await open({}, loaded.nodeDisk);
+  await commit(300);
+  await store.close();
+  expect(counts.blocked).toBe(0);
   expect(store.head).toBe(300);
 });
 
