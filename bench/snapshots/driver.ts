@@ -19,7 +19,9 @@ async function snapshot({ rows, codec: name }: SnapshotOrder): Promise<Measured>
   const codec = codecs[name]!;
   const store = tasksStore({ batches: 100_000 }, { codec });
   const check = watched(store);
-  insertAll(store, 0, rows);
+  insertAll(store, 0, rows - 1);
+  // A snapshot also has the newest batch, which must not be the one with all rows.
+  store.transact((tx) => tx.tasks.insert(rowOf(rows - 1)));
   collect();
   await quiet();
   const print = store.read(fingerprint);
