@@ -1,5 +1,6 @@
 export { purely } from './platform/purity-guard.js';
 export { isStackFull } from './platform/stack-guard.js';
+export { messageOf } from './platform/error-message.js';
 export { MemoirError, type ErrorCode, type ErrorFields } from './platform/errors.js';
 export type { ByteCodec, RowCoder, RowReader } from './codecs/schema/byte-codec.js';
 export { json } from './codecs/json/json-codec.js';

@@ -1,4 +1,4 @@
-import type { MemoirError } from 'memoir';
+import { messageOf, type MemoirError } from 'memoir';
 
 /** The exit codes of all commands. */
 export const EXIT = {
@@ -42,7 +42,7 @@ export function isMemoirError(error: unknown): error is MemoirError {
 /** Turns any error into an exit code and a sentence. */
 export function failureOf(error: unknown): Failure {
   if (error instanceof Failure) return error;
-  if (!isMemoirError(error)) return new Failure(EXIT.failed, error instanceof Error ? error.message : String(error));
+  if (!isMemoirError(error)) return new Failure(EXIT.failed, messageOf(error));
   switch (error.code) {
     case 'Damaged': {
       const advice = 'Run "memoir verify" for a report, and "memoir repair" to keep what is intact';

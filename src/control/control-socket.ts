@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { basename, join, resolve } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 
-import { equalPlain, MemoirError } from '../index.js';
+import { equalPlain, MemoirError, messageOf } from '../index.js';
 import { socketPath, type ControlAnswer, type ControlRequest, type KeyedRow, type Reply } from './messages.js';
 
 /** A store with a durable log, from `openStore`. */
@@ -148,8 +148,7 @@ async function answerRequest(
 }
 
 function refusal(error: unknown): Reply {
-  if (!(error instanceof MemoirError))
-    return { code: 'OptionInvalid', message: error instanceof Error ? error.message : String(error) };
+  if (!(error instanceof MemoirError)) return { code: 'OptionInvalid', message: messageOf(error) };
   const { code, message, reason } = error;
   return { code, message, ...(reason !== undefined && { reason }) };
 }

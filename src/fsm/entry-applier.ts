@@ -1,4 +1,4 @@
-import { equalPlain, isStackFull, MemoirError, purely } from '../index.js';
+import { equalPlain, isStackFull, MemoirError, purely, messageOf } from '../index.js';
 import type { Batch, ByteCodec, Meta, Store, Tables, Transaction } from '../index.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import { CommandInputCoder } from './command-input.js';
@@ -123,7 +123,7 @@ export class EntryApplier {
     } catch (error) {
       if (isImpure(error)) throw this.#halt(error);
       if (isStackFull(error)) throw this.#overflow(index, name);
-      return `the input of the command ${name} cannot be decoded: ${(error as Error).message}`;
+      return `the input of the command ${name} cannot be decoded: ${messageOf(error)}`;
     }
   }
 

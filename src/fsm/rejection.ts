@@ -1,4 +1,4 @@
-import { MemoirError } from '../index.js';
+import { MemoirError, messageOf } from '../index.js';
 
 /**
  * The error by which a command rejects its input. Its writes are undone. The answer has the code, message and data.
@@ -47,7 +47,7 @@ export function rejectionReason(error: unknown): RejectionReason {
     const message = String(error instanceof Error ? error.message : error);
     if (error instanceof Rejection && isCode(error.code)) return { code: error.code, message, data: error.data };
     if (error instanceof MemoirError) return { code: error.code, message };
-    return { code: 'CommandFailed', message };
+    return { code: 'CommandFailed', message: message === '' ? messageOf(error) : message };
   } catch {
     return { code: 'CommandFailed', message: 'the command threw a value that cannot be converted to text' };
   }

@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { MemoirError } from '../index.js';
+import { MemoirError, messageOf } from '../index.js';
 import { activityAnswer, newsAnswer } from './answers/activity.js';
 import { batchAnswer, batchesAnswer } from './answers/batches.js';
 import { findAnswer } from './answers/find.js';
@@ -111,8 +111,7 @@ function checkMethod({ method, headers }: IncomingMessage, writes: boolean): voi
 
 function problemOf(error: unknown): { readonly status: number; readonly message: string } {
   if (error instanceof RequestProblem) return error;
-  if (!(error instanceof MemoirError))
-    return { status: 500, message: error instanceof Error ? error.message : String(error) };
+  if (!(error instanceof MemoirError)) return { status: 500, message: messageOf(error) };
   const { code, message } = error;
   // The batch or state was there, and retention has dropped it.
   if (code === 'OffsetCompacted') return { status: 410, message };

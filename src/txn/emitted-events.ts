@@ -1,3 +1,4 @@
+import { messageOf } from '../platform/error-message.js';
 import { checkOptions, MemoirError, show, type ErrorFields } from '../platform/errors.js';
 import type { EventDefinition } from '../codecs/definitions/event.js';
 import { ValueError } from '../codecs/bytes/value-error.js';
@@ -121,7 +122,7 @@ export function checkStream(stream: unknown): asserts stream is string {
 export function refusal(event: string, error: unknown): MemoirError {
   if (error instanceof MemoirError) return error;
   if (!(error instanceof ValueError)) {
-    const message = show((error as Error | null)?.message);
+    const message = show(messageOf(error));
     return new MemoirError('EventInvalid', `the data of ${event} cannot be read: ${message}`, { event, cause: error });
   }
   const path = error.path.join('.');

@@ -1,3 +1,4 @@
+import { messageOf } from '../platform/error-message.js';
 import { MemoirError, show } from '../platform/errors.js';
 import { equalPlain } from '../codecs/values/equality.js';
 import { tupleOf, type AnyBatch, type AnyChange, type AnyEvent } from '../log/batch.js';
@@ -254,7 +255,7 @@ function failed(
 ): MemoirError {
   const isChange = 'table' in item;
   const what = isChange ? `the ${item.kind} of ${item.table} ${show(item.key)}` : `the event ${item.type}`;
-  const because = cause instanceof Error ? cause.message : show(cause);
+  const because = messageOf(cause);
   return new MemoirError('ProjectionFailed', `${projection} cannot fold ${what} in batch ${offset}: ${because}`, {
     projection,
     offset,

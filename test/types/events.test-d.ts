@@ -98,6 +98,15 @@ describe('events', () => {
     expectTypeOf(read).toBeFunction();
   });
 
+  it('type the query of an expectation on a durable store, also with an id', () => {
+    const write = async (durable: DurableStore<typeof tables>): Promise<void> => {
+      await durable.transact(() => 1, { id: 'a', expect: { query: (db) => db.tasks.get('t1')?.queue, since: 2 } });
+      // @ts-expect-error -- no such table
+      await durable.transact(() => 1, { id: 'a', expect: { query: (db) => db['task']?.size, since: 2 } });
+    };
+    expectTypeOf(write).toBeFunction();
+  });
+
   it('must include those that a decider returns', () => {
     type Renamed = { readonly type: 'Renamed'; readonly data: { readonly to: string } };
     const renaming = decider({

@@ -3,7 +3,15 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 import * as memoir from 'memoir';
-import type { Events, Migrate, Projection, StoreOptions, Tables, Upgrade } from 'memoir';
+import {
+  messageOf,
+  type Events,
+  type Migrate,
+  type Projection,
+  type StoreOptions,
+  type Tables,
+  type Upgrade,
+} from 'memoir';
 import * as files from 'memoir/log/file';
 
 import { EXIT, Failure } from '../failure.js';
@@ -43,7 +51,7 @@ export async function loadDefinitions(path: string): Promise<{
 }> {
   const file = resolve(path);
   const module = await importFile<Readonly<Record<string, unknown>>>(file).catch((error: unknown) => {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     // Node before 22.18 needs a loader for TypeScript.
     const isSource = (error as NodeJS.ErrnoException).code === 'ERR_UNKNOWN_FILE_EXTENSION';
     const advice = isSource ? ". Give the compiled file, or set NODE_OPTIONS='--import tsx'" : '';

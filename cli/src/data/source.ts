@@ -1,4 +1,4 @@
-import type { Batch, Events, FollowingStore, LogPlan, Tables } from 'memoir';
+import { messageOf, type Batch, type Events, type FollowingStore, type LogPlan, type Tables } from 'memoir';
 import type { FileLogPlan, LogSummary } from 'memoir/log/file';
 
 import { loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
@@ -112,8 +112,7 @@ export class Source {
   async #openStore(log: LogPlan, batches: number): Promise<FollowingStore<Tables>> {
     return this.#library.memoir.openStore({
       ...{ ...this.#definitions, log, readOnly: true, mode: 'production', keep: { batches } },
-      onError: (error: unknown) =>
-        this.#terminal.warn(`memoir: ${error instanceof Error ? error.message : String(error)}`),
+      onError: (error: unknown) => this.#terminal.warn(`memoir: ${messageOf(error)}`),
     });
   }
 

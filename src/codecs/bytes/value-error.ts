@@ -1,3 +1,4 @@
+import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show, type ErrorCode } from '../../platform/errors.js';
 
 /**
@@ -22,7 +23,7 @@ export function atPath(error: unknown, segment: string | number, code: ErrorCode
   const wrapped =
     error instanceof ValueError
       ? error
-      : new ValueError(code, `cannot be read: ${show((error as Error | null)?.message)}`, { cause: error });
+      : new ValueError(code, `cannot be read: ${show(messageOf(error))}`, { cause: error });
   wrapped.path.unshift(segment);
   return wrapped;
 }

@@ -1,3 +1,4 @@
+import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { ByteCodec, RowReader } from '../schema/byte-codec.js';
 import { findSuccessor, type CurrentRowSchema, type CurrentSchema, type CurrentTableSchema } from './current-schema.js';
@@ -196,8 +197,7 @@ function stepped(row: Row, step: (row: Row) => unknown, what: string): unknown {
 }
 
 function incompatible(what: string, cause: unknown): MemoirError {
-  const says =
-    cause instanceof ValueError ? `${cause.path.join('.')} ${cause.message}` : String((cause as Error | null)?.message);
+  const says = cause instanceof ValueError ? `${cause.path.join('.')} ${cause.message}` : messageOf(cause);
   const reason = `${what}: ${says}`;
   return new MemoirError('SchemaIncompatible', reason, { reasons: [reason], cause });
 }

@@ -1,4 +1,4 @@
-import { MemoirError } from '../../index.js';
+import { MemoirError, messageOf } from '../../index.js';
 import type { ProjectionInfo, TableSize } from '../answers.js';
 import { boundsOf, type Answer, type InspectedProjection } from '../inspected.js';
 import { cutText } from '../shown.js';
@@ -77,7 +77,7 @@ function projectionInfo(name: string, { head, lag, failure, parked }: InspectedP
     parkedCount: parked.length,
     parked: parked.slice(-PARKED_MAX).map(({ offset, error }) => ({
       offset,
-      error: cutText(error instanceof Error ? error.message : String(error), 500),
+      error: cutText(messageOf(error), 500),
     })),
   };
 }

@@ -1,6 +1,7 @@
 import { connect, constants, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
 import { createSecureContext, type SecureContext } from 'node:tls';
 
+import { messageOf } from '../../platform/error-message.js';
 import { onAbort, type Abort } from '../../platform/abort.js';
 
 /** Certificates for connections to `https:` endpoints, in PEM. */
@@ -160,8 +161,8 @@ function explained(error: NodeJS.ErrnoException): Error {
   return new NotConnected(meaningOf(cause), { cause });
 }
 
-function meaningOf({ code = '', message }: NodeJS.ErrnoException): string {
-  return MEANINGS[code] ?? message;
+function meaningOf(error: NodeJS.ErrnoException): string {
+  return MEANINGS[error.code ?? ''] ?? messageOf(error);
 }
 
 async function* messagesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {

@@ -1,3 +1,4 @@
+import { messageOf } from '../../platform/error-message.js';
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import { readHead, type ContainerHead } from '../../codecs/bytes/avro-container.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
@@ -109,7 +110,7 @@ async function summarizeFile(
       await file.close();
     }
   } catch (error) {
-    return { ...about, bytes, fault: error instanceof Error ? error.message : String(error) };
+    return { ...about, bytes, fault: messageOf(error) };
   }
 }
 

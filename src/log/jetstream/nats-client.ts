@@ -10,6 +10,7 @@ import {
 import { connect, errors, type NatsConnection, type NodeConnectionOptions } from '@nats-io/transport-node';
 
 import { onAbort } from '../../platform/abort.js';
+import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 
@@ -159,7 +160,8 @@ async function repeat<A>(options: NatsOptions, call: NatsCall, request: () => Pr
       checkRefusal(cause, call);
       if (platform.elapsed() + RETRY_MS >= (call.endsAt ?? Infinity)) {
         const { servers, timeoutMs = TIMEOUT_MS } = options;
-        const message = `JetStream did not answer within ${timeoutMs} ms at ${servers.join(', ')} (${cause.message})`;
+        const where = servers.join(', ');
+        const message = `JetStream did not answer within ${timeoutMs} ms at ${where} (${messageOf(cause)})`;
         throw new MemoirError('LogRefused', `${message}: check that most of its servers run and have space`, { cause });
       }
       await platform.wait(RETRY_MS, call.signal);

@@ -1,4 +1,5 @@
-import { MemoirError, show } from '../../platform/errors.js';
+import { messageOf } from '../../platform/error-message.js';
+import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { refusePromise } from '../../platform/promises.js';
 import type { AnyEvent } from '../../log/batch.js';
@@ -179,8 +180,7 @@ export class EffectRunner {
   async #park(key: string, { error }: Failure, attempts: number): Promise<void> {
     const { definition, recorder, onError } = this.#parts;
     const { name } = definition;
-    const message: unknown = error instanceof Error ? error.message : error;
-    const text = (typeof message === 'string' ? message : show(message)).slice(0, ERROR_LENGTH_MAX).toWellFormed();
+    const text = messageOf(error).slice(0, ERROR_LENGTH_MAX).toWellFormed();
     // Otherwise, it is due again when the store is next open.
     if (!(await recorder.record({ key, parked: { attempts, error: text } }))) return;
     const times = attempts === 1 ? 'its only attempt' : `${attempts} attempts`;

@@ -2,6 +2,7 @@ import { currentSchema, type CurrentSchema } from '../../codecs/evolution/curren
 import type { AnyBatch } from '../../log/batch.js';
 import type { ByteLog, Entry, LogRewrite, RewrittenFiles, WrittenSchema } from '../../log/byte-log.js';
 import { offsetOfBody } from '../../log/format/frame.js';
+import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices } from '../../platform/time-slices.js';
@@ -115,7 +116,7 @@ export class AppendedLog implements Pick<ByteLog, 'caps' | 'append'> {
     } catch (error) {
       // A refusal would mean that the whole group is not in the log.
       if (bodies.length === 1) throw error;
-      const message = `only a part of the last transactions is in the log: ${(error as Error).message}`;
+      const message = `only a part of the last transactions is in the log: ${messageOf(error)}`;
       throw new MemoirError('OutcomeUnknown', message, { cause: error });
     }
   }

@@ -1,3 +1,4 @@
+import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { ReferenceDefinition } from '../../codecs/definitions/check-reference.js';
@@ -50,7 +51,7 @@ function targetOf(path: string, to: () => unknown, { tables, projections }: Link
   try {
     target = to();
   } catch (cause) {
-    throw invalid(path, `threw ${show((cause as Error | null)?.message)}: return a table that is defined by now`);
+    throw invalid(path, `threw ${show(messageOf(cause))}: return a table that is defined by now`);
   }
   const names = [...tables].filter(([, table]) => table === target).map(([name]) => name);
   if (names.length === 1) return names[0]!;

@@ -217,7 +217,7 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents> ext
   ): Promise<Appended<S, A, E> | Unchanged<A>>;
   transact<A>(
     body: Body<S, A, E>,
-    options: TransactOptions,
+    options: TransactOptions<S>,
   ): Promise<Appended<S, A, E> | Unchanged<A> | Repeated<S, E>>;
   /**
    * Undoes a batch with a new one, which gives its rows the values that they had before. To redo it, undo that batch.

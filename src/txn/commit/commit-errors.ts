@@ -1,10 +1,11 @@
+import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../../log/batch.js';
 
 /** The error of a failed append: as the log reported it, or `OutcomeUnknown` for any other. */
 export function toLogFailure(error: unknown): MemoirError {
   if (error instanceof MemoirError && (error.code === 'LogRefused' || error.code === 'OutcomeUnknown')) return error;
-  return new MemoirError('OutcomeUnknown', 'the log failed with an unexpected error', { cause: error });
+  return new MemoirError('OutcomeUnknown', `the log failed unexpectedly: ${messageOf(error)}`, { cause: error });
 }
 
 /** For a transaction whose batch was being written when the log failed. */

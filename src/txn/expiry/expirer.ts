@@ -1,4 +1,5 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { isStackFull } from '../../platform/stack-guard.js';
 import type { Engine } from '../../projections/tables/engine.js';
@@ -124,7 +125,7 @@ export class Expirer {
       this.#reported.add(row);
       const problem = `${table.name} ${key.map(show).join(', ')} has expired, but cannot be deleted`;
       const fields = { table: table.name, key, row, cause };
-      this.#parts.onError(new MemoirError('RowInvalid', `${problem}: ${(cause as Error).message}`, fields));
+      this.#parts.onError(new MemoirError('RowInvalid', `${problem}: ${messageOf(cause)}`, fields));
     }
   }
 

@@ -1,3 +1,4 @@
+import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { isStackFull } from '../../platform/stack-guard.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
@@ -184,8 +185,4 @@ export class UntypedTableWriter extends UntypedTableReader {
 function hasSameFields(fields: readonly string[], a: Row, b: Row): boolean {
   for (let i = 0; i < fields.length; i++) if (a[fields[i]!] !== b[fields[i]!]) return false;
   return true;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : 'a value that is not an Error was thrown';
 }

@@ -1,4 +1,5 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
+import { messageOf } from '../../../platform/error-message.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { SegmentError } from '../segments/segment-reader.js';
 
@@ -18,10 +19,6 @@ export function damagedError(error: unknown, file: string, offset: number): unkn
     offset,
     ...(error.cause !== undefined && { cause: error.cause }),
   });
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** The error for a write that certainly did not happen. */

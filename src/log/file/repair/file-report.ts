@@ -1,3 +1,4 @@
+import { messageOf } from '../../../platform/error-message.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { HashChain, type EntryRef } from '../segments/hash-chain.js';
@@ -105,6 +106,6 @@ export async function runInSlices<A>(host: Host, work: Generator<undefined, A>):
 
 /** The message of an error, and the position if it is known. */
 export function reportedFault(error: unknown): { readonly byte: number; readonly message: string } {
-  const message = error instanceof ValueError ? error.message : error instanceof Error ? error.message : String(error);
+  const message = error instanceof ValueError ? error.message : messageOf(error);
   return { byte: error instanceof SegmentError ? error.byte : 0, message };
 }

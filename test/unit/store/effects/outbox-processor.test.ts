@@ -173,6 +173,7 @@ describe('an effect', () => {
     ['text', 'text'],
     [Object.assign(new Error(), { message: { code: 7 } }), '{ code: 7 }'],
     [undefined, 'undefined'],
+    [new TypeError('fetch failed', { cause: new AggregateError([new Error('refused')]) }), 'fetch failed: refused'],
   ])('parks what fails with %j', async (error, text) => {
     const handler: Handler = () => {
       throw error as Error;
