@@ -33,6 +33,8 @@ export interface ErrorFields {
     | 'RowsChanged'
     | 'EffectFailed'
     | 'ClockJumped'
+    | 'DependencyChanged'
+    | 'ProjectionDiffers'
     | 'IdReused';
   readonly table?: string;
   /** `primaryKey` for the primary key. */

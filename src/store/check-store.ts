@@ -4,10 +4,24 @@ import type { TableState } from '../projections/tables/table-state.js';
 import { loadBatch } from '../projections/tables/apply-batch.js';
 import { Engine } from '../projections/tables/engine.js';
 import { StoreMetadata } from '../txn/metadata/store-metadata.js';
+import { versionSequence } from '../txn/metadata/reserved-sequences.js';
+import { checkProjection } from './projections/check-projection.js';
 import type { StoreParts } from './store-parts.js';
 
-/** Compares the structures of a store with each other. @throws `Defect` if two disagree */
+/** Checks the structures of a store, and the tables of its projections. @throws `Defect` */
 export function checkStore(parts: StoreParts): void {
+  checkStructures(parts);
+  const { projector, log, metadata, gaps } = parts;
+  for (const definition of projector?.definitionsAt(log.head) ?? []) {
+    const { name, version } = definition;
+    // A store that only reads may have other folds than the one that writes.
+    if (metadata.sequences.get(versionSequence(name)) === version && gaps.isUpToDate(name))
+      checkProjection(definition, parts);
+  }
+}
+
+/** Compares the structures of a store with each other. @throws `Defect` if two disagree */
+export function checkStructures(parts: StoreParts): void {
   parts.engine.check();
   parts.reconstruction.check();
   if (parts.retention.hasFullHistory) checkReplay(parts);

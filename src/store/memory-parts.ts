@@ -8,7 +8,7 @@ import { createStoreParts, type StoreParts } from './store-parts.js';
 import { StateHashHistory } from '../txn/metadata/state-hash-history.js';
 import { StoreMetadata } from '../txn/metadata/store-metadata.js';
 import { MemoryCommitter } from '../txn/commit/committer.js';
-import { forgetMissingTables } from '../txn/projection-build/projection-versions.js';
+import { adoptProjections } from '../txn/projection-build/stored-projections.js';
 
 /** Creates the parts of a store whose log is in memory, and loads its snapshot, if any. */
 export function createMemoryParts(settings: StoreSettings, lineage = settings.lineage): StoreParts {
@@ -21,7 +21,7 @@ export function createMemoryParts(settings: StoreSettings, lineage = settings.li
   const log = new MemoryLog(lineage, { head: snapshot?.offset ?? 0, lastAt: loaded?.at ?? -Infinity });
   const metadata = new StoreMetadata(idWindow, stateHash ? new StateHashHistory() : undefined);
   if (loaded !== undefined) {
-    forgetMissingTables(loaded, settings.projections);
+    adoptProjections(loaded, settings, { written: snapshot!.schema, today: currentSchema(settings) });
     metadata.reset(loaded);
   }
   const parts = createStoreParts({

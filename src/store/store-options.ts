@@ -56,6 +56,8 @@ export interface StoreSettings extends Required<
   readonly projections: readonly ProjectionDefinition[];
   /** Undefined if the store has no effects. Its tables are among the definitions. */
   readonly outbox: Outbox | undefined;
+  /** True if no transactions will run: the batches come from elsewhere. */
+  readonly isReadOnly: boolean;
   readonly development: boolean;
   /** Folds run twice on every n-th batch; 0 for never. */
   readonly purityCheckEvery: number;
@@ -145,6 +147,7 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
   return {
     projections: resolved.projections,
     definitions: isReadOnly ? all : definitions,
+    isReadOnly,
     outbox,
     constraints,
     events,

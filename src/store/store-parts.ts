@@ -121,6 +121,7 @@ export function createStoreParts({
   const transactions = new TransactionRunner(transactionParts);
   const schema = new SchemaChanges({
     ...{ engine, committer, liveQueries, transactions, elapsed, pause, onError, constraints },
+    projector,
     checkOpen: () => streams.checkOpen(),
     onTableAdded: (name) => {
       tableNames.add(name);

@@ -1,5 +1,6 @@
 import { messageOf } from '../platform/error-message.js';
 import { MemoirError, show } from '../platform/errors.js';
+import type { IndexDefinition } from '../codecs/definitions/index-definition.js';
 import { equalPlain } from '../codecs/values/equality.js';
 import { tupleOf, type AnyBatch, type AnyChange, type AnyEvent } from '../log/batch.js';
 import type { AnyFold, ProjectionDefinition } from '../projections/definition/projection.js';
@@ -9,7 +10,8 @@ import { purely } from '../platform/purity-guard.js';
 import { ignoreRejection, isThenable } from '../platform/promises.js';
 import { changeOf } from './writes/row-change.js';
 import { seededRandom } from './seeded-random.js';
-import { versionSequence } from './metadata/reserved-sequences.js';
+import { dependencySequence, versionSequence } from './metadata/reserved-sequences.js';
+import { DependencyRecord, MIXED, type DependencySources } from './projection-build/dependency-record.js';
 import type { UntypedTableWriter } from './writes/table-writer.js';
 import type { OpenTransaction } from './transaction.js';
 
@@ -62,9 +64,13 @@ interface Runnable {
   readonly Context: typeof FoldContext;
   /** What errors call a fold of it. */
   readonly label: string;
+  readonly versionSequence: string;
+  readonly record: DependencyRecord;
+  /** The indexes that its folds have read so far. */
+  readonly indexesRead: Set<IndexDefinition>;
 }
 
-export interface PurityChecks {
+export interface ProjectorSettings extends DependencySources {
   /** Runs folds with impure globals such as `Date.now` disabled. */
   readonly development: boolean;
   /** Folds every n-th batch twice and compares the results; 0 for never. */
@@ -79,10 +85,12 @@ interface Replacement {
 
 /** Updates the tables of projections within each transaction. */
 export class Projector {
-  readonly #checks: PurityChecks;
+  readonly #settings: ProjectorSettings;
   readonly #onRead: () => void;
   #all: readonly Runnable[];
   readonly #suspended = new Set<string>();
+  /** The projections whose stored tables are kept although their record differs, until a batch has the new one. */
+  readonly #adopted = new Set<string>();
   /** Ascending by offset. */
   #replacements: readonly Replacement[] = [];
 
@@ -90,10 +98,14 @@ export class Projector {
    * @param projections sorted so that each comes after those whose tables it reads
    * @param onRead called before a fold reads a source
    */
-  constructor(projections: readonly ProjectionDefinition[], checks: PurityChecks, onRead: () => void = () => {}) {
-    this.#checks = checks;
+  constructor(
+    projections: readonly ProjectionDefinition[],
+    settings: ProjectorSettings,
+    onRead: () => void = () => {},
+  ) {
+    this.#settings = settings;
     this.#onRead = onRead;
-    this.#all = projections.map((one) => runnable(one, onRead));
+    this.#all = projections.map((one) => runnable(one, settings, onRead));
   }
 
   get definitions(): readonly ProjectionDefinition[] {
@@ -115,7 +127,9 @@ export class Projector {
     const before = this.#all;
     const pending = this.#replacements.filter((one) => one.offset > head);
     this.#replacements = [...pending, { offset, before }];
-    this.#all = projections.map((one) => runnable(one, this.#onRead));
+    this.#all = projections.map(
+      (one) => before.find(({ definition }) => definition === one) ?? runnable(one, this.#settings, this.#onRead),
+    );
     return () => {
       [this.#all, this.#replacements] = [before, pending];
     };
@@ -144,6 +158,23 @@ export class Projector {
     this.#suspended.delete(name);
   }
 
+  /** Keeps the stored tables of a projection although its dependencies have changed. The next batch records that. */
+  adopt(name: string): void {
+    this.#adopted.add(name);
+  }
+
+  /** True if a projection was suspended or adopted, and no batch has recorded its dependencies since. */
+  isHandled(name: string): boolean {
+    return this.#suspended.has(name) || this.#adopted.has(name);
+  }
+
+  /** The name of a projection that reads an index. */
+  readerOf(table: string, index: IndexDefinition): string | undefined {
+    const reads = ({ definition, indexesRead }: Runnable): boolean =>
+      indexesRead.has(index) || definition.indexes.some((one) => one.table === table && one.plan.name === index.name);
+    return this.#all.find(reads)?.definition.name;
+  }
+
   /**
    * Folds changes and events of a transaction.
    *
@@ -152,7 +183,7 @@ export class Projector {
    */
   fold(tx: OpenTransaction, own: readonly AnyChange[], events: readonly AnyEvent[]): readonly AnyChange[] {
     const { engine, offset } = tx;
-    const { purityCheckEvery } = this.#checks;
+    const { purityCheckEvery } = this.#settings;
     const { savepoint } = engine;
     const { bytes, changes: count } = tx;
     const changes = this.#fold(tx, own, events);
@@ -170,29 +201,61 @@ export class Projector {
     for (const one of this.#all) {
       if (this.#suspended.has(one.definition.name)) continue;
       const { savepoint } = engine;
-      if (this.#checks.development) foldGuarded(one, tx, changes, events);
+      tx.indexesRead = one.indexesRead;
+      if (this.#settings.development) foldGuarded(one, tx, changes, events);
       else foldOne(one, tx, changes, events);
+      tx.indexesRead = undefined;
       if (engine.savepoint > savepoint) changes = changes.concat(engine.changes(changeOf, savepoint));
     }
     return changes;
   }
 
-  /** Records the versions of the projections in the state, if they differ from what it has. */
-  recordVersions(tx: OpenTransaction): void {
-    for (const { definition } of this.#all) {
-      const { name, version } = definition;
-      if (!this.#suspended.has(name)) tx.setSequence(versionSequence(name), version);
+  /**
+   * Records the versions and dependencies of the projections in the state, if they differ from what it has.
+   *
+   * @param rebuilt the projection whose rebuilt tables the transaction writes
+   */
+  recordVersions(tx: OpenTransaction, rebuilt?: string): void {
+    for (const one of this.#all) {
+      const { name, version } = one.definition;
+      const isSuspended = this.#suspended.has(name);
+      // Recorded even if it is the same: it says that this batch has the rebuilt tables.
+      if (name === rebuilt) tx.recordSequence(one.versionSequence, version);
+      else if (!isSuspended) tx.setSequence(one.versionSequence, version);
+      if (name === rebuilt || (!isSuspended && this.#fitsState(one, tx.storedSequences)))
+        for (const [sequence, value] of one.record.entries) tx.setSequence(sequence, value);
+      else tx.setSequence(dependencySequence(name, 'definitions'), MIXED);
     }
   }
 
-  /** The projections whose tables are missing from a state, or were made by another version of their folds. */
+  /** False if another process on the same log has folded with other definitions. */
+  #fitsState(
+    { definition, record, versionSequence: sequence }: Runnable,
+    stored: ReadonlyMap<string, number>,
+  ): boolean {
+    const { name, version } = definition;
+    if (record.changeSince(stored) !== undefined) return this.#adopted.has(name);
+    if (this.#adopted.size > 0) this.#adopted.delete(name);
+    return (stored.get(sequence) ?? version) === version;
+  }
+
+  /** The projections whose tables are missing from a state, or were made with other folds or dependencies. */
   stale(sequences: ReadonlyMap<string, number>): readonly ProjectionDefinition[] {
-    return this.definitions.filter(({ name, version }) => sequences.get(versionSequence(name)) !== version);
+    const isStale = ({ definition, record, versionSequence: sequence }: Runnable): boolean =>
+      sequences.get(sequence) !== definition.version || record.changeSince(sequences) !== undefined;
+    return this.#all.filter(isStale).map(({ definition }) => definition);
   }
 }
 
-function runnable(definition: ProjectionDefinition, onRead: () => void): Runnable {
-  return { definition, Context: FoldContext.of(definition, onRead), label: `a fold of ${definition.name}` };
+function runnable(definition: ProjectionDefinition, settings: ProjectorSettings, onRead: () => void): Runnable {
+  return {
+    definition,
+    Context: FoldContext.of(definition, onRead),
+    label: `a fold of ${definition.name}`,
+    versionSequence: versionSequence(definition.name),
+    record: new DependencyRecord(definition, settings),
+    indexesRead: new Set(),
+  };
 }
 
 function foldGuarded(

@@ -52,6 +52,7 @@ export class OpenTransaction implements WriteContext {
   readonly limits: Limits;
   /** The new values of sequences that this transaction has changed. */
   changedSequences: Map<string, number> | undefined;
+  indexesRead: WriteContext['indexesRead'];
   referenceChecks: ReferenceChecks = 'statements';
   readonly violations: MemoirError[] = [];
   bytes = 0;
@@ -132,6 +133,11 @@ export class OpenTransaction implements WriteContext {
     if (reader === undefined)
       this.#readers.set(name, (reader = new UntypedTableReader(this.engine.tables.get(name)!, this)));
     return reader;
+  }
+
+  /** The sequences before this transaction. */
+  get storedSequences(): ReadonlyMap<string, number> {
+    return this.#sequences;
   }
 
   /** Sets a reserved sequence, unless it has this value already. */

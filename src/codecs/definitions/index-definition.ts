@@ -17,6 +17,8 @@ export interface IndexDefinition {
   /** True if `where` excludes some rows. */
   readonly partial: boolean;
   readonly unique: boolean;
+  /** The functions `by` and `where`, as far as the definition has them. */
+  readonly callbacks?: readonly unknown[];
   /** The fields that form the key, if entries can refer to the row instead of storing a key; else undefined. */
   readonly fields: readonly string[] | undefined;
   /** True if a row may have several keys. */
@@ -74,6 +76,7 @@ export function compileIndex(name: string, spec: CheckedIndexSpec): IndexDefinit
     named: spec.fields,
     partial: included !== undefined,
     unique: spec.unique,
+    callbacks: [spec.by, included].filter((callback) => callback !== undefined),
     fields: direct ? [...spec.fields] : undefined,
     multi: spec.kind === 'each' || spec.kind === 'keys' || spec.kind === 'entries',
     width,

@@ -106,6 +106,17 @@ function copyFields(value: object, code: ErrorCode, limits: TraversalLimits): Re
   return copy;
 }
 
+/** Copies data deeply without checking it, for values that have been validated. */
+export function cloneData<A>(value: A): A {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map(cloneData) as A;
+  if (value instanceof Date) return new Date(value) as A;
+  if (value instanceof Uint8Array) return new Uint8Array(value) as A;
+  const copy: Record<string, unknown> = { ...(value as object) };
+  for (const name in copy) if (typeof copy[name] === 'object') copy[name] = cloneData(copy[name]);
+  return copy as A;
+}
+
 /**
  * Rejects what a copy could miss: accessors at any depth, because a getter may return something else the next time, and
  * properties named by symbols.

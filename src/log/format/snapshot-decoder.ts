@@ -7,6 +7,7 @@ import type { TableReader, SchemaReaders } from '../../codecs/evolution/schema-r
 import { readSchema, type StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch, RememberedId } from '../batch.js';
 import { BatchDecoder, readSequences } from './batch-coder.js';
+import { DEPENDENCIES_NOTE, readDependencyNote } from './dependency-sequences.js';
 import { readBranch } from './union-branch.js';
 import { footerBranch, SNAPSHOT_FORMAT } from './snapshot-layout.js';
 
@@ -26,6 +27,8 @@ export interface SnapshotFile {
   readonly schema: StoreSchema;
   readonly lineage: string;
   readonly offset: number;
+  /** The sequences in the header, which the state hash does not cover. */
+  readonly dependencies: ReadonlyMap<string, number>;
 }
 
 /** The state in a snapshot besides its rows. */
@@ -77,7 +80,8 @@ export function readSnapshotHeader(bytes: Uint8Array, codecs: readonly ByteCodec
     throw new ValueError('FormatUnknown', `was written with the codec ${note('codec')}; pass it as { codec }`);
   const offset = Number(note('offset'));
   if (!Number.isSafeInteger(offset) || offset < 0) throw new ValueError('Damaged', 'has no valid offset in its header');
-  return { bytes, format, codec, schema: readSchema(note('schema')), lineage: note('lineage'), offset };
+  const dependencies = readDependencyNote(notes.get(DEPENDENCIES_NOTE));
+  return { bytes, format, codec, schema: readSchema(note('schema')), lineage: note('lineage'), offset, dependencies };
 }
 
 /** Verifies the checksum, step by step, before anything is decoded; returns the footer. */
@@ -136,7 +140,7 @@ function passBatch({ format, offset: head }: SnapshotFile, batch: AnyBatch, sink
 function readState(file: SnapshotFile, data: ByteReader, rows: readonly TableReader[], sink: SnapshotSink): void {
   if (data.long() !== file.offset) throw new ValueError('Damaged', 'has different offsets in its header and its state');
   const at = readBranch(data, 2) === 0 ? -Infinity : data.long();
-  const sequences = new Map(readSequences(data));
+  const sequences = new Map([...readSequences(data), ...file.dependencies]);
   const streams = new Map(file.schema.events === undefined ? [] : readSequences(data));
   const tables = new Set(rows.flatMap(({ table }) => table ?? []));
   sink.state({ at, sequences, streams, tables });

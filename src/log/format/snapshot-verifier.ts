@@ -42,7 +42,7 @@ export function* verifySnapshotState(
   footer: SnapshotFooter,
   also?: VerifyingSink,
 ): Generator<undefined> {
-  const hashing = new HashingSink(also);
+  const hashing = new HashingSink(file, also);
   yield* decodeSnapshot(file, unconvertedReaders(file.codec, file.schema), hashing);
   if (hashing.count !== footer.rows || !equalBytes(hashing.digest(), footer.stateHash))
     throw new ValueError('Damaged', 'is damaged: its state hash does not match');
@@ -56,9 +56,11 @@ class HashingSink implements SnapshotSink {
   readonly #rest = new StateHash();
   /** The number of rows. */
   count = 0;
+  readonly #file: SnapshotFile;
   readonly #next: SnapshotSink | undefined;
 
-  constructor(next: SnapshotSink | undefined) {
+  constructor(file: SnapshotFile, next: SnapshotSink | undefined) {
+    this.#file = file;
     this.#next = next;
   }
 
@@ -70,7 +72,8 @@ class HashingSink implements SnapshotSink {
   }
 
   state(state: SnapshotMetadata): void {
-    for (const sequence of state.sequences) this.#rest.add('sequence', sequence);
+    for (const sequence of state.sequences)
+      if (!this.#file.dependencies.has(sequence[0])) this.#rest.add('sequence', sequence);
     for (const stream of state.streams) this.#rest.add('stream', stream);
     this.#next?.state(state);
   }

@@ -2,6 +2,7 @@ import { invalidDefinition as invalid, MemoirError, show } from '../../platform/
 import { shapeToJson } from '../../codecs/shapes/shape-json.js';
 import { checkTableName } from '../../codecs/definitions/check-table-name.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
+import { indexText } from './fold-indexes.js';
 import { projectionOf, type ProjectionDefinition } from './projection.js';
 
 export interface ResolvedProjections {
@@ -30,7 +31,10 @@ export function resolveProjections(
       definitions.set(name, definition);
     }
   }
-  for (const [i, projection] of all.entries()) checkSources(`projections.${i}`, projection, definitions, events);
+  for (const [i, projection] of all.entries()) {
+    checkSources(`projections.${i}`, projection, definitions, events);
+    checkIndexes(`projections.${i}`, projection, definitions);
+  }
   return { projections: sortByDependency(all), definitions };
 }
 
@@ -53,7 +57,7 @@ export function checkReplacement({ name, tables }: ProjectionDefinition, replace
       { path: 'projection', projection: name },
     );
   for (const [table, definition] of next.tables) {
-    if (indexText(definition) === indexText(tables.get(table)!)) continue;
+    if (indexesText(definition) === indexesText(tables.get(table)!)) continue;
     throw new MemoirError(
       'DefinitionInvalid',
       `projection: the new ${name} has other indexes on table ${table}. Define the same indexes, and change them ` +
@@ -65,11 +69,22 @@ export function checkReplacement({ name, tables }: ProjectionDefinition, replace
 }
 
 /** Describes indexes for comparison. Callbacks are left out, since they cannot be compared. */
-function indexText({ indexes }: TableDefinition): string {
-  const texts = indexes.map(({ name, kind, named, partial, unique, sparse, fold }) =>
-    JSON.stringify([name, kind, named, partial, unique, sparse, fold('A')]),
-  );
+function indexesText({ indexes }: TableDefinition): string {
+  const texts = indexes.map((plan) => `${indexText(plan)} ${plan.unique}`);
   return texts.sort().join();
+}
+
+/** Checks that the store has the indexes that a projection declares. @throws `DefinitionInvalid` */
+export function checkIndexes(
+  path: string,
+  { indexes }: ProjectionDefinition,
+  definitions: ReadonlyMap<string, TableDefinition>,
+): void {
+  for (const { table, plan, isDeclared } of indexes) {
+    if (!isDeclared || definitions.get(table)!.indexes.some((one) => indexText(one) === indexText(plan))) continue;
+    const problem = `reads the index ${plan.name} of ${table}, which the store lacks or defines differently`;
+    throw invalid(path, `${problem}. Use the same table`);
+  }
 }
 
 /** Checks that the store has the tables and events that a projection reads. @throws `DefinitionInvalid` */

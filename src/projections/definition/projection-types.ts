@@ -60,6 +60,11 @@ export interface ProjectionSources<S extends Tables, E extends Events> {
    * but is correct only if there are no folds of events, and the result depends only on the current rows.
    */
   readonly from?: 'log' | 'rows';
+  /**
+   * The indexes that the folds read, by table. They cannot be dropped, and the projection is rebuilt if their
+   * definition changes. By default, those whose names are written in the folds themselves.
+   */
+  readonly indexes?: Readonly<Record<string, readonly string[]>>;
 }
 
 export interface TableProjection<O extends Tables, S extends Tables, E extends Events> extends ProjectionSources<S, E> {

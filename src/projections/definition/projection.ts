@@ -5,7 +5,9 @@ import { isObject, type Codec, type TypeOf } from '../../codecs/values/codec.js'
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import { definitionOf, table, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { Table, Tables } from '../../codecs/definitions/table-types.js';
+import { cloneData } from '../../codecs/values/plain-data.js';
 import { isThenable } from '../../platform/promises.js';
+import { declaredIndexes, indexesNamedIn, type FoldIndex } from './fold-indexes.js';
 import type {
   DerivedTables,
   FoldedBatch,
@@ -31,11 +33,23 @@ export interface ProjectionDefinition {
   readonly changes: ReadonlyMap<string, AnyFold>;
   /** The folds of events, by type. */
   readonly events: ReadonlyMap<string, AnyFold>;
+  readonly indexes: readonly FoldIndex[];
+  readonly parameters: FoldParameters;
+}
+
+/** What the result of folds depends on besides their input, as plain data. */
+export interface FoldParameters {
+  /** If these change, stored results are wrong. */
+  readonly options?: unknown;
+  /** If these change, stored results may be wrong. */
+  readonly details?: unknown;
+  /** True if a measure reads a field that can be null. Versions of memoir without a dependency record counted nulls. */
+  readonly skipsNull?: boolean;
 }
 
 const definitions = new WeakMap<object, ProjectionDefinition>();
 
-const OPTIONS = ['name', 'version', 'sources', 'events', 'from', 'on'];
+const OPTIONS = ['name', 'version', 'sources', 'events', 'from', 'indexes', 'on'];
 
 /** The key in `on` under which the folds of changes are; all other keys are event types. */
 const CHANGES = 'changes';
@@ -43,7 +57,7 @@ const CHANGES = 'changes';
 /** The primary key of the row that contains the value of a `valueProjection`. */
 const VALUE_KEY = 'value';
 
-interface AnyProjection extends ProjectionSources<Tables, Events> {
+export interface AnyProjection extends ProjectionSources<Tables, Events> {
   readonly tables?: unknown;
   readonly value?: Codec;
   readonly initial?: unknown;
@@ -144,8 +158,13 @@ export function valueProjection<
   return define(options, 'valueProjection', ['value', 'initial']) as never;
 }
 
+/** Defines a projection of `memoir/folds`, whose folds are determined by its parameters. */
+export function readyMadeProjection(options: AnyProjection, parameters: FoldParameters): never {
+  return define(options, 'projection', ['tables'], parameters) as never;
+}
+
 /** @param extra the options that only this kind of projection has */
-function define(options: AnyProjection, kind: string, extra: readonly string[]): object {
+function define(options: AnyProjection, kind: string, extra: readonly string[], given: FoldParameters = {}): object {
   if (!isObject(options)) throw invalid('options', `${kind}() needs { name, sources, ${extra.join(', ')}, on }`);
   const known = [...OPTIONS, ...extra];
   const unknown = Object.keys(options).find((key) => !known.includes(key));
@@ -169,15 +188,25 @@ function define(options: AnyProjection, kind: string, extra: readonly string[]):
   for (const own of tables.keys())
     if (sources.has(own)) throw invalid(`tables.${own}`, 'is also in sources, but a projection cannot follow itself');
   const folds = foldsOf(options, sources);
+  const readable = new Map([...sources, ...tables]);
+  const indexes =
+    options.indexes === undefined
+      ? indexesNamedIn([...folds.changes.values(), ...folds.events.values()], readable)
+      : declaredIndexes(options.indexes, readable);
+  const value = isValue ? storedValue(options) : undefined;
   if (from === 'rows' && folds.events.size > 0)
     throw invalid('from', "must be 'log' if there are folds of events: events cannot be recovered from rows");
   const definition = Object.freeze({
-    ...{ name, version },
+    name,
+    version,
     tables: Object.freeze({ ...(ownTables as Tables) }),
     sources: Object.freeze({ ...options.sources }),
-    ...(isValue && { read: reader(options) }),
+    ...(value && { read: value.read }),
   });
-  definitions.set(definition, { name, version, from, tables, sources, ...folds });
+  const changes = value === undefined ? folds.changes : onValue(value, folds.changes);
+  const events = value === undefined ? folds.events : onValue(value, folds.events);
+  const parameters = value === undefined ? given : { details: value.initial };
+  definitions.set(definition, { name, version, from, tables, sources, changes, events, indexes, parameters });
   return definition;
 }
 
@@ -207,8 +236,7 @@ function foldsOf(options: AnyProjection, sources: ReadonlyMap<string, TableDefin
   const changeFolds = checkFolds('on.changes', ofChanges, 'sources', [...sources.keys()]);
   const eventFolds = checkFolds('on', ofEvents, 'events', Object.keys(events));
   if (changeFolds.size + eventFolds.size === 0) throw invalid('on', 'must have at least one fold');
-  if (!('value' in options)) return { changes: changeFolds, events: eventFolds };
-  return { changes: onValue(options, changeFolds), events: onValue(options, eventFolds) };
+  return { changes: changeFolds, events: eventFolds };
 }
 
 /** @param known the names in `option` */
@@ -236,19 +264,25 @@ interface ValueTableWriter {
 
 type ValueTables = Readonly<Record<string, ValueTableWriter>>;
 
-function reader({ name, initial }: AnyProjection): (db: ValueTables) => unknown {
-  return (db) => (db[name]!.get(VALUE_KEY) ?? { value: initial }).value;
+/** The value of a `valueProjection` in its table. */
+interface StoredValue {
+  readonly name: string;
+  readonly initial: unknown;
+  readonly read: (db: ValueTables) => unknown;
 }
 
-/** Turns folds of a value into folds of the table that stores it. */
-function onValue(options: AnyProjection, folds: FoldMap): FoldMap {
-  const read = reader(options);
-  const { name } = options;
+function storedValue({ name, initial: given }: AnyProjection): StoredValue {
+  const initial = cloneData(given);
+  return { name, initial, read: (db) => (db[name]!.get(VALUE_KEY) ?? { value: cloneData(initial) }).value };
+}
+
+/** Turns folds of a value into folds of the table that stores it. They get a copy, which they may change. */
+function onValue({ name, read }: StoredValue, folds: FoldMap): FoldMap {
   return new Map(
     [...folds].map(([source, fold]) => {
       const next = fold as unknown as (value: unknown, input: unknown, batch: FoldedBatch, tx: unknown) => unknown;
       const put = (tx: ValueTables, input: unknown, batch: FoldedBatch): unknown => {
-        const value = next(read(tx), input, batch, tx);
+        const value = next(cloneData(read(tx)), input, batch, tx);
         if (isThenable(value)) return value;
         tx[name]!.put({ id: VALUE_KEY, value });
         return undefined;

@@ -4,12 +4,21 @@ import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { rowFields, type RowFields } from '../../codecs/definitions/row-fields.js';
 import { definitionOf, table, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { Declared, Input, PrimaryKey, RowOf, Table, Tables } from '../../codecs/definitions/table-types.js';
-import { projection } from '../definition/projection.js';
+import { codeOf } from '../definition/fold-indexes.js';
+import { readyMadeProjection, type FoldParameters } from '../definition/projection.js';
 import type { Projection } from '../definition/projection-types.js';
 import { Sum, addTo, totalOf } from './exact-sum.js';
 import { columns } from './fold-tables.js';
 import type { FoldedChange, FoldedTable, FoldTables, IndexesFor, KeyFields, Row } from './fold-tables.js';
-import { fieldCodec, fieldCodecs, isExtreme, measuredCodecs, measuresOf } from './measures.js';
+import {
+  fieldCodec,
+  fieldCodecs,
+  isExtreme,
+  measuredCodecs,
+  measureParameters,
+  measuresOf,
+  NullCount,
+} from './measures.js';
 import type { AnyMeasure, Measured, Measures, NamedMeasure } from './measures.js';
 
 /** A row of `groupBy`: the fields that define the group, and its measures. */
@@ -71,21 +80,19 @@ export function groupBy<
 >(
   options: GroupByOptions<N, S, R, P, M, I>,
 ): Projection<FoldedTable<N, Grouped<R, P, M>, PrimaryKey<Input<R>, P>, Declared<I>>, S> {
-  const { name, of, by, where = () => true, measures, indexes = {}, version = 1 } = options;
+  const { name, of, by, where, measures, indexes = {}, version = 1 } = options;
   const [source, definition] = onlyTable(of);
   const groups = new Groups(name, definition, by, measures);
-  const included = where as unknown as (row: Row) => boolean;
-  return projection({
-    ...{ name, version, from: 'rows' as const, sources: of, tables: groups.tables(indexes) },
-    on: {
-      changes: {
-        [source]: (tx: FoldTables, { before, after }: FoldedChange) => {
-          if (before !== undefined && included(before)) groups.count(tx, before, -1);
-          if (after !== undefined && included(after)) groups.count(tx, after, 1);
-        },
-      },
-    } as never,
-  }) as never;
+  const included = (where ?? (() => true)) as unknown as (row: Row) => boolean;
+  const fold = (tx: FoldTables, { before, after }: FoldedChange): void => {
+    if (before !== undefined && included(before)) groups.count(tx, before, -1);
+    if (after !== undefined && included(after)) groups.count(tx, after, 1);
+  };
+  const tables = groups.tables(indexes);
+  return readyMadeProjection(
+    { name, version, from: 'rows', sources: of, tables, indexes: {}, on: { changes: { [source]: fold } } },
+    { ...groups.parameters, details: codeOf(where) },
+  );
 }
 
 /** The suffix of the table with the row count and the sums of each group. */
@@ -100,6 +107,8 @@ class Groups {
   readonly #ordered: readonly string[];
   /** The fields with a `sum` or `average` measure. */
   readonly #summed: readonly string[];
+  /** Those of them that can be null. */
+  readonly #nullable: readonly string[];
   readonly #fields: RowFields;
   readonly #key: readonly string[];
 
@@ -107,13 +116,19 @@ class Groups {
     this.#name = name;
     this.#fields = rowFields(codec);
     this.#isBare = !Array.isArray(by);
-    this.#by = this.#isBare ? [by as string] : (by as readonly string[]);
+    this.#by = this.#isBare ? [by as string] : [...(by as readonly string[])];
     this.#measures = measuresOf(measures, this.#fields);
     const taken = this.#measures.find(([measure]) => this.#by.includes(measure));
     if (taken !== undefined) throw invalid(`measures.${taken[0]}`, 'has the name of a field in `by`. Rename it');
     this.#ordered = this.#fieldsOf(isExtreme);
     this.#summed = this.#fieldsOf(({ measure }) => measure === 'sum' || measure === 'average');
+    this.#nullable = this.#summed.filter((field) => fieldCodec('measures', field, this.#fields).is(null));
     this.#key = primaryKey;
+  }
+
+  get parameters(): FoldParameters {
+    // The columns of the sums are numbered in the order of the measures.
+    return measureParameters(this.#measures, this.#fields, { by: this.#by, summed: this.#summed });
   }
 
   #fieldsOf(matches: (measure: AnyMeasure) => boolean): readonly string[] {
@@ -125,7 +140,8 @@ class Groups {
     const parts = columns('g', this.#by, (field) => group[field]!);
     const key = columns('k', this.#key, (field) => fieldCodec('of', field, this.#fields));
     const rows = t.strict({ ...group, ...measuredCodecs(this.#measures, this.#fields) });
-    const state = t.strict({ ...parts, rows: t.number, ...columns('s', this.#summed, () => Sum) });
+    const nulls = columns('n', this.#nullable, () => NullCount);
+    const state = t.strict({ ...parts, rows: t.number, ...columns('s', this.#summed, () => Sum), ...nulls });
     const primaryKey = this.#isBare ? this.#by[0] : this.#by;
     const tables: Record<string, Table> = {
       [this.#name]: table(rows, { primaryKey, indexes } as never),
@@ -149,7 +165,7 @@ class Groups {
       const key = this.#key.map((part) => row[part]);
       const ordered = tx[this.#valuesOf(field)]!;
       if (sign < 0) ordered.delete([...group, value, ...key]);
-      else ordered.put({ ...parts, value, ...columns('k', this.#key, (part) => row[part]) });
+      else if (value !== null) ordered.put({ ...parts, value, ...columns('k', this.#key, (part) => row[part]) });
     }
     const groups = tx[this.#groups]!;
     const previous = groups.get(group);
@@ -160,7 +176,11 @@ class Groups {
       return;
     }
     const previousSum = (i: number): Sum => (previous?.[`s${i}`] ?? 0) as Sum;
-    const sums = columns('s', this.#summed, (field, i) => addTo(previousSum(i), row[field] as number, sign));
+    const sums = columns('s', this.#summed, (field, i) => addTo(previousSum(i), (row[field] ?? 0) as number, sign));
+    for (const [i, field] of this.#nullable.entries()) {
+      const nulls = ((previous?.[`n${i}`] ?? 0) as number) + (row[field] === null ? sign : 0);
+      if (nulls > 0) sums[`n${i}`] = nulls;
+    }
     const state = groups.put({ ...parts, rows, ...sums });
     const fields = this.#by.map((field) => [field, row[field]]);
     const results = this.#measures.map(([measure, one]) => [measure, this.#resultOf(tx, group, state, one)]);
@@ -169,10 +189,13 @@ class Groups {
 
   #resultOf(tx: FoldTables, prefix: readonly unknown[], state: Row, { measure, field }: AnyMeasure): unknown {
     if (measure === 'count') return state['rows'];
-    if (measure === 'min') return tx[this.#valuesOf(field)]!.first({ prefix })!['value'];
-    if (measure === 'max') return tx[this.#valuesOf(field)]!.last({ prefix })!['value'];
+    if (measure === 'min') return tx[this.#valuesOf(field)]!.first({ prefix })?.['value'] ?? null;
+    if (measure === 'max') return tx[this.#valuesOf(field)]!.last({ prefix })?.['value'] ?? null;
+    const i = this.#nullable.indexOf(field);
+    const values = (state['rows'] as number) - (i < 0 ? 0 : ((state[`n${i}`] ?? 0) as number));
+    if (values === 0) return null;
     const total = totalOf(state[`s${this.#summed.indexOf(field)}`] as Sum);
-    return measure === 'sum' ? total : total / (state['rows'] as number);
+    return measure === 'sum' ? total : total / values;
   }
 
   get #groups(): string {

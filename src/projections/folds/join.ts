@@ -6,7 +6,8 @@ import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import { rowFields } from '../../codecs/definitions/row-fields.js';
 import { table, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { Declared, IndexesOf, Input, PrimaryKey, RowOf, Tables } from '../../codecs/definitions/table-types.js';
-import { projection } from '../definition/projection.js';
+import { codeOf } from '../definition/fold-indexes.js';
+import { readyMadeProjection } from '../definition/projection.js';
 import type { Projection } from '../definition/projection-types.js';
 import { onlyTable } from './group-by.js';
 import { fieldCodec } from './measures.js';
@@ -90,18 +91,26 @@ export function join<
     throw invalid('on', `needs two indexes whose keys have equally many parts, but ${widths}`);
   }
   const isBare = !Array.isArray(primaryKey);
-  const key = (isBare ? [primaryKey] : primaryKey) as readonly string[];
+  const key = [primaryKey].flat() as readonly string[];
   const joined = new Joined({ name, sides, select: select as never, row, key, isBare });
-  return projection({
-    ...{ name, version, from: 'rows' as const, sources: { ...left, ...right } },
+  const definition = {
+    name,
+    version,
+    from: 'rows' as const,
+    sources: { ...left, ...right },
+    indexes: { [one.name]: [one.index], [other.name]: [other.index], ...joined.indexes },
     tables: { [name]: table(row, { primaryKey, indexes } as never), ...joined.pairTable() },
     on: {
       changes: {
         [one.name]: (tx: FoldTables, change: FoldedChange) => joined.changed(tx, 0, change),
         [other.name]: (tx: FoldTables, change: FoldedChange) => joined.changed(tx, 1, change),
       },
-    } as never,
-  }) as never;
+    },
+  };
+  return readyMadeProjection(definition, {
+    options: { on: [one.index, other.index], key },
+    details: [one.name, codeOf(select)],
+  });
 }
 
 /** One of the two tables. */
@@ -143,6 +152,11 @@ class Joined {
   constructor(plan: JoinPlan) {
     this.#plan = plan;
     this.#pairs = `${plan.name}.pairs`;
+  }
+
+  /** The indexes of its own tables that it reads. */
+  get indexes(): Readonly<Record<string, readonly string[]>> {
+    return { [this.#pairs]: ['byRight', 'byRow'] };
   }
 
   pairTable(): Tables {

@@ -4,13 +4,18 @@ import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { isObject } from '../../codecs/values/codec.js';
 import type { RowFields } from '../../codecs/definitions/row-fields.js';
 import type { KeyField } from '../../codecs/definitions/table-types.js';
+import type { FoldParameters } from '../definition/projection.js';
 
 type Present<T> = Exclude<T, undefined>;
 
-/** The names of the number fields. */
-export type NumberField<R> = { [F in keyof R & string]-?: Present<R[F]> extends number ? F : never }[keyof R & string];
+/** The names of the number fields, including those that can be null. */
+export type NumberField<R> = { [F in keyof R & string]-?: NonNullable<R[F]> extends number ? F : never }[keyof R &
+  string];
 
-/** A value computed from all rows of a group: their number, or an aggregate of one field. */
+/**
+ * A value computed from all rows of a group: their number, or an aggregate of one field. As in SQL, an aggregate skips
+ * nulls, and is null if there are no other values.
+ */
 export interface Measure<K extends string, F extends string> {
   readonly measure: K;
   readonly field: F;
@@ -29,7 +34,9 @@ export type Measured<R, M> = {
     ? F extends keyof R
       ? Present<R[F]>
       : never
-    : number;
+    : M[N] extends Measure<'sum' | 'average', infer F extends keyof R & string>
+      ? number | Extract<R[F], null>
+      : number;
 };
 
 /**
@@ -111,13 +118,30 @@ const KINDS = ['count', 'sum', 'average', 'min', 'max'];
 /** Checks measures against the fields of the rows. @throws `DefinitionInvalid` */
 export function measuresOf(value: unknown, fields: RowFields): readonly NamedMeasure[] {
   if (!isObject(value)) throw invalid('measures', `must be an object such as { total: count() }, got ${show(value)}`);
-  const measures = Object.entries(value as Readonly<Record<string, AnyMeasure>>);
-  for (const [name, one] of measures) {
+  return Object.entries(value as Readonly<Record<string, AnyMeasure>>).map(([name, one]) => {
     if (!isObject(one) || !KINDS.includes(one.measure))
       throw invalid(`measures.${name}`, `must be count() or ${KINDS.slice(1).join(', ')} of a field, got ${show(one)}`);
     if (one.measure !== 'count') fieldCodec(`measures.${name}`, one.field, fields);
-  }
-  return measures;
+    return [name, { measure: one.measure, field: one.field }];
+  });
+}
+
+/** True if a measure reads a field that can be null. */
+export function readsNull({ measure, field }: AnyMeasure, fields: RowFields): boolean {
+  return measure !== 'count' && fieldCodec('measures', field, fields).is(null);
+}
+
+/** The number of nulls that a sum has skipped; absent for none. */
+export const NullCount = t.union([t.number, t.undefined]);
+
+/** What the result of a fold with these measures depends on, regardless of their order. */
+export function measureParameters(
+  measures: readonly NamedMeasure[],
+  fields: RowFields,
+  options: object,
+): FoldParameters {
+  const byName = Object.fromEntries(measures.map(([name, { measure, field }]) => [name, `${measure} ${field}`]));
+  return { options: { ...options, measures: byName }, skipsNull: measures.some(([, one]) => readsNull(one, fields)) };
 }
 
 export function isExtreme({ measure }: AnyMeasure): boolean {
@@ -138,7 +162,9 @@ export function fieldCodecs(path: string, names: readonly string[], fields: RowF
 }
 
 export function measuredCodecs(measures: readonly NamedMeasure[], fields: RowFields): t.Props {
-  const codecOf = ([name, one]: NamedMeasure): t.Mixed =>
-    isExtreme(one) ? fieldCodec(`measures.${name}`, one.field, fields) : t.number;
+  const codecOf = ([name, one]: NamedMeasure): t.Mixed => {
+    if (isExtreme(one)) return fieldCodec(`measures.${name}`, one.field, fields);
+    return readsNull(one, fields) ? t.union([t.number, t.null]) : t.number;
+  };
   return Object.fromEntries(measures.map((measure) => [measure[0], codecOf(measure)]));
 }

@@ -4,7 +4,7 @@ import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { rowFields } from '../../codecs/definitions/row-fields.js';
 import { table, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { IndexesOf, Input, PrimaryField, RowOf, Table, Tables } from '../../codecs/definitions/table-types.js';
-import { projection } from '../definition/projection.js';
+import { readyMadeProjection } from '../definition/projection.js';
 import type { Projection } from '../definition/projection-types.js';
 import { onlyTable } from './group-by.js';
 import { fieldCodecs } from './measures.js';
@@ -71,10 +71,13 @@ export function topN<
   const { name, of, version = 1 } = options;
   const [source, definition] = onlyTable(of);
   const ranking = new Ranking(source, definition, options);
-  return projection({
-    ...{ name, version, from: 'rows' as const, sources: of, tables: { [name]: ranking.table } },
-    on: { changes: { [source]: (tx: FoldTables, change: FoldedChange) => ranking.changed(tx, change) } } as never,
-  }) as never;
+  const tables = { [name]: ranking.table };
+  const indexes = { [source]: [options.index] };
+  const on = { changes: { [source]: (tx: FoldTables, change: FoldedChange) => ranking.changed(tx, change) } };
+  return readyMadeProjection(
+    { name, version, from: 'rows', sources: of, tables, indexes, on },
+    { options: ranking.options },
+  );
 }
 
 type AnyTopN = Pick<TopNOptions<string, Tables, readonly string[]>, 'name' | 'n' | 'by' | 'reverse'> & {
@@ -83,8 +86,8 @@ type AnyTopN = Pick<TopNOptions<string, Tables, readonly string[]>, 'name' | 'n'
 
 class Ranking {
   readonly table: Table;
+  readonly options: Required<AnyTopN>;
   readonly #source: string;
-  readonly #options: Required<AnyTopN>;
 
   constructor(source: string, { codec, indexes }: TableDefinition, options: AnyTopN) {
     const { name, index, n, by = [], reverse = false } = options;
@@ -97,20 +100,20 @@ class Ranking {
       throw invalid('by', `must be the first fields of ${show(index)} (${plan.named.join(', ')}), got ${show(by)}`);
     if (by.includes('rank') || by.includes('row')) throw invalid('by', 'cannot have the reserved fields rank and row');
     this.#source = source;
-    this.#options = { name, index, n, by, reverse };
+    this.options = { name, index, n, by: [...(by as readonly string[])], reverse };
     const row = t.strict({ ...fieldCodecs('by', by, rowFields(codec)), rank: t.number, row: codec as t.Mixed });
     this.table = table(row, { primaryKey: (by.length === 0 ? 'rank' : [...by, 'rank']) as never });
   }
 
   changed(tx: FoldTables, { before, after }: FoldedChange): void {
-    const isSameGroup = this.#options.by.every((field) => before?.[field] === after?.[field]);
+    const isSameGroup = this.options.by.every((field) => before?.[field] === after?.[field]);
     if (before !== undefined) this.#rank(tx, before);
     if (after !== undefined && (before === undefined || !isSameGroup)) this.#rank(tx, after);
   }
 
   /** Ranks the group of a row. */
   #rank(tx: FoldTables, member: Row): void {
-    const { name, index, n, by, reverse } = this.#options;
+    const { name, index, n, by, reverse } = this.options;
     const ranked = tx[name]!;
     const prefix = by.map((field) => member[field]);
     const group = Object.fromEntries(by.map((field) => [field, member[field]]));

@@ -6,12 +6,13 @@ import type { TypeOf } from '../../codecs/values/codec.js';
 import type { Events } from '../../codecs/definitions/event-types.js';
 import { rowFields } from '../../codecs/definitions/row-fields.js';
 import { table } from '../../codecs/definitions/table.js';
-import type { Table, Tables } from '../../codecs/definitions/table-types.js';
-import { projection } from '../definition/projection.js';
+import type { Table } from '../../codecs/definitions/table-types.js';
+import { readyMadeProjection } from '../definition/projection.js';
 import type { FoldedBatch, Projection } from '../definition/projection-types.js';
 import type { FoldedTable, FoldTables, Row } from './fold-tables.js';
 import { onlyEntry } from './group-by.js';
-import { measuredCodecs, measuresOf, type Measured, type Measures, type NamedMeasure } from './measures.js';
+import { measuredCodecs, measureParameters, measuresOf, NullCount, readsNull } from './measures.js';
+import type { Measured, Measures, NamedMeasure } from './measures.js';
 
 /** A row of `window`: a time window, and the measures of its events. */
 export type Windowed<R, M> = {
@@ -78,30 +79,29 @@ export function window<
   const measures = measuresOf(options.measures, fields);
   const taken = measures.find(([measure]) => measure === 'start' || measure === ROWS);
   if (taken !== undefined) throw invalid(`measures.${taken[0]}`, 'has a reserved name. Rename the measure');
-  const averages = measures.flatMap(([measure, one]) =>
-    one.measure === 'average' ? [[sumOf(measure), t.number]] : [],
-  );
+  const averages = measures.filter(([, { measure }]) => measure === 'average');
+  const sums = averages.map(([measure]) => [sumOf(measure), t.number]);
+  const nulls = averages.filter(([, one]) => readsNull(one, fields)).map(([measure]) => [nullsOf(measure), NullCount]);
   const states = `${name}.sums`;
   const byStart = (props: t.Props): Table => table(t.strict({ start: t.number, ...props }), { primaryKey: 'start' });
   const tables = {
     [name]: byStart(measuredCodecs(measures, fields)),
-    [states]: byStart({ [ROWS]: t.number, ...(Object.fromEntries(averages) as t.Props) }),
+    [states]: byStart({ [ROWS]: t.number, ...(Object.fromEntries([...sums, ...nulls]) as t.Props) }),
   };
-  return projection<Tables, Readonly<Record<never, never>>, Events>({
-    ...{ name, version, events: of, tables },
-    on: {
-      [type]: (tx: FoldTables, { data }: { readonly data: Row }, { at }: FoldedBatch) => {
-        const start = Math.floor(at / every) * every;
-        const [own, state] = [tx[name]!, tx[states]!];
-        const previous = own.get(start);
-        if (previous === undefined && keep !== Infinity)
-          for (const one of [own, state]) one.deleteRange({ lte: [start - keep * every] });
-        const [results, sums] = addEvent(measures, data, previous, state.get(start));
-        state.put({ start, ...sums });
-        own.put({ start, ...results });
-      },
-    } as never,
-  }) as never;
+  const fold = (tx: FoldTables, { data }: { readonly data: Row }, { at }: FoldedBatch): void => {
+    const start = Math.floor(at / every) * every;
+    const [own, state] = [tx[name]!, tx[states]!];
+    const previous = own.get(start);
+    if (previous === undefined && keep !== Infinity)
+      for (const one of [own, state]) one.deleteRange({ lte: [start - keep * every] });
+    const [results, next] = addEvent(measures, data, previous, state.get(start));
+    state.put({ start, ...next });
+    own.put({ start, ...results });
+  };
+  return readyMadeProjection(
+    { name, version, events: of, tables, indexes: {}, on: { [type]: fold } },
+    { ...measureParameters(measures, fields, { every }), details: keep },
+  );
 }
 
 /** The field with the number of events in a window. */
@@ -113,18 +113,20 @@ function addEvent(measures: readonly NamedMeasure[], data: Row, previous: Row = 
   const sums: Record<string, unknown> = { [ROWS]: rows };
   const results: Record<string, unknown> = {};
   for (const [name, { measure, field }] of measures) {
-    const value = data[field] as KeyPart;
+    const value = (data[field] ?? null) as KeyPart;
+    const present = (previous[name] ?? null) as KeyPart;
     if (measure === 'count') results[name] = rows;
-    else if (measure === 'sum') results[name] = ((previous[name] ?? 0) as number) + (value as number);
     else if (measure === 'average') {
-      const sum = ((state[sumOf(name)] ?? 0) as number) + (value as number);
+      const sum = ((state[sumOf(name)] ?? 0) as number) + ((value ?? 0) as number);
+      const nulls = ((state[nullsOf(name)] ?? 0) as number) + (value === null ? 1 : 0);
       sums[sumOf(name)] = sum;
-      results[name] = sum / rows;
-    } else {
-      const present = previous[name] as KeyPart | undefined;
-      const order = present === undefined ? 0 : compareKeys([value], [present]);
-      const isNext = present === undefined || (measure === 'min' ? order < 0 : order > 0);
-      results[name] = isNext ? value : present;
+      if (nulls > 0) sums[nullsOf(name)] = nulls;
+      results[name] = nulls === rows ? null : sum / (rows - nulls);
+    } else if (value === null) results[name] = present;
+    else if (measure === 'sum') results[name] = ((present ?? 0) as number) + (value as number);
+    else {
+      const order = compareKeys([value], [present]);
+      results[name] = present === null || (measure === 'min' ? order < 0 : order > 0) ? value : present;
     }
   }
   return [results, sums];
@@ -132,4 +134,8 @@ function addEvent(measures: readonly NamedMeasure[], data: Row, previous: Row = 
 
 function sumOf(measure: string): string {
   return `sum of ${measure}`;
+}
+
+function nullsOf(measure: string): string {
+  return `nulls of ${measure}`;
 }

@@ -172,7 +172,9 @@ export class UntypedTableReader {
   }
 
   protected indexNamed(name: unknown): TableIndex {
-    return this.table.registry.find(name, this.context.offset);
+    const index = this.table.registry.find(name, this.context.offset);
+    this.context.indexesRead?.add(index.plan);
+    return index;
   }
 
   protected notFound(index: string, key: readonly unknown[]): never {

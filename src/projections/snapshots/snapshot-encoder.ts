@@ -7,6 +7,7 @@ import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
 import type { RowCoder } from '../../codecs/schema/byte-codec.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
 import { writeSequences } from '../../log/format/batch-coder.js';
+import { dependencyNotes, hashedSequences } from '../../log/format/dependency-sequences.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import type { UnknownTables } from './unknown-tables.js';
 
@@ -45,11 +46,14 @@ const STEP_BYTES = 1 << 12;
 export function* encodeSnapshot(current: SnapshotLayout, state: SnapshotState): Generator<Uint8Array | undefined> {
   const layout = fitsFormat1(state) ? current.inFormat1 : current;
   const { lineage, offset } = state.view;
-  const head = containerHead(layout.avro, layout.notes({ lineage, offset }));
+  const head = containerHead(layout.avro, {
+    ...layout.notes({ lineage, offset }),
+    ...dependencyNotes(state.sequences),
+  });
   const blocks = new Blocks(head.sync, crc32c(head.bytes));
   yield head.bytes;
   const hash = new StateHash();
-  const rows = yield* writeEntries(layout, state, blocks, hash);
+  const rows = yield* writeEntries(layout, { ...state, sequences: hashedSequences(state.sequences) }, blocks, hash);
   if (blocks.entries > 0) yield blocks.end();
   const { to } = blocks;
   to.long(layout.footerBranch);

@@ -18,10 +18,12 @@ import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
 import { tablesForFollower, StandaloneProjection } from '../../txn/projection-build/standalone-projection.js';
 import { buildAborted } from '../../txn/projection-build/online-build.js';
 import { refuseOutdated } from '../../txn/projection-build/projection-versions.js';
+import { DependencyRecord } from '../../txn/projection-build/dependency-record.js';
+import { adoptProjections } from '../../txn/projection-build/stored-projections.js';
 import { checkKeep, limitOrDefault, type StoreSettings } from '../store-options.js';
 import { createStoreParts, type StoreParts } from '../store-parts.js';
 import type { ProjectOptions } from '../types/readable-store.js';
-import { emptyState, newBuild, SLICE_MS } from './new-build.js';
+import { canBuild, emptyState, newBuild, SLICE_MS } from './new-build.js';
 import type { OlderBatches } from './refolded-batches.js';
 import {
   ProjectedStore,
@@ -53,7 +55,8 @@ export async function followStore(
   checkKeep(keep);
   const { epoch } = log;
   const build: ProjectedStart['build'] = (one, signal) => buildState(source, older, one, plan, signal);
-  const start = snapshot === undefined ? await build(definition) : await loadState(source, definition, snapshot);
+  const loaded = snapshot === undefined ? undefined : await loadState(source, older, definition, snapshot);
+  const start = loaded ?? (await build(definition));
   try {
     // The source may have closed or been restored while the state was built.
     streams.checkOpen();
@@ -104,8 +107,13 @@ async function buildState(
   }
 }
 
-/** Loads the state of a projection from a snapshot of it. */
-async function loadState(source: StoreParts, definition: ProjectionDefinition, snapshot: unknown): Promise<StartState> {
+/** Loads the state of a projection from a snapshot of it; undefined if its dependencies have changed since. */
+async function loadState(
+  source: StoreParts,
+  older: OlderBatches | undefined,
+  definition: ProjectionDefinition,
+  snapshot: unknown,
+): Promise<StartState | undefined> {
   const { engine, settings, log } = source;
   if (!(snapshot instanceof VerifiedSnapshotFile))
     throw new MemoirError('OptionInvalid', `snapshot must come from readSnapshot(bytes), got ${show(snapshot)}`);
@@ -114,14 +122,21 @@ async function loadState(source: StoreParts, definition: ProjectionDefinition, s
   const { offset } = snapshot;
   if (offset + 1 < log.floor) throw compactedError(log, offset + 1);
   if (offset > log.head) throw inFutureError(log, offset);
-  const { development, filterRows, migrate, stateHash } = settings;
+  const { development, filterRows, stateHash } = settings;
   const definitions = tablesForFollower(definition, engine);
-  const today = currentSchema({ definitions, events: new Map(), migrate });
+  const today = currentSchema({ definitions, events: new Map(), migrate: migrationsOf(definitions, settings) });
   const plan = { today, development, stateHash, sliceMs: SLICE_MS, scheduler: platform };
   const hold = holdBatches(source, definition, () => offset);
   try {
     const image = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), plan);
     refuseOutdated([definition], image.sequences);
+    adoptProjections(image, { ...settings, projections: [definition] }, { written: snapshot.schema, today });
+    const record = new DependencyRecord(definition, settings);
+    if (record.changeSince(image.sequences) !== undefined && canBuild(source, older, definition)) {
+      hold.release();
+      return undefined;
+    }
+    record.keepOrRefuse(definition.name, image.sequences, settings.onError);
     const state = new StandaloneProjection({ engine: image.engine, definition, settings });
     const parked = parkedOffsets(image.sequences).map((at) => ({ offset: at, error: parkedBefore(definition, at) }));
     return { state, rows: image.rows, head: image.head, at: image.at, parked, hold };
@@ -129,6 +144,11 @@ async function loadState(source: StoreParts, definition: ProjectionDefinition, s
     hold.release();
     throw error;
   }
+}
+
+/** The steps of the source's `migrate` for the tables that a projection has. */
+function migrationsOf(tables: Engine['definitions'], { migrate = {} }: StoreSettings): unknown {
+  return Object.fromEntries(Object.entries(migrate as object).filter(([name]) => tables.has(name)));
 }
 
 /** Keeps the batches in the source that the projection has yet to fold. */
@@ -150,6 +170,7 @@ function createProjectionParts(
       keep,
       idWindow: 0,
       definitions: engine.definitions,
+      migrate: migrationsOf(engine.definitions, source.settings),
       events: new Map(),
       projections: [definition],
       outbox: undefined,
@@ -158,7 +179,7 @@ function createProjectionParts(
   };
   const log = new MemoryLog(source.log.lineage, { head: start.head, lastAt: start.at });
   const metadata = new StoreMetadata(0, settings.stateHash ? new StateHashHistory() : undefined);
-  metadata.reset({ head: start.head, ...projectionMetadata(start) });
+  metadata.reset({ head: start.head, ...projectionMetadata(start, source.settings) });
   let committer: Committer | undefined;
   const parts = createStoreParts({
     ...{ settings, engine, log, metadata },

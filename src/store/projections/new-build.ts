@@ -27,6 +27,19 @@ export function emptyState(
   return new StandaloneProjection({ engine: new Engine(definitions, settings.filterRows), definition, settings });
 }
 
+/** True if a projection can be built from what the store still has. */
+export function canBuild(
+  { log }: StoreParts,
+  writer: Pick<StoreWriter, 'readOlder'> | undefined,
+  { from }: ProjectionDefinition,
+): boolean {
+  return from === 'rows' || hasWholeLog(log, writer);
+}
+
+function hasWholeLog(log: StoreParts['log'], writer: Pick<StoreWriter, 'readOlder'> | undefined): boolean {
+  return log.floor === 1 || writer?.readOlder(log.head) !== undefined;
+}
+
 /** Prepares to build a projection of a store from its rows or its log, while the store is written to. */
 export function newBuild(
   parts: StoreParts,

@@ -13,6 +13,8 @@ import type { ProjectionDefinition } from '../../projections/definition/projecti
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import { inSlices } from '../../platform/time-slices.js';
+import { DependencyRecord, type DependencySources } from '../../txn/projection-build/dependency-record.js';
+import { checkStructures } from '../check-store.js';
 import { PendingErasures } from '../erasure/erase-copies.js';
 import { eraseFromMemory } from '../erasure/erase-from-memory.js';
 import { replaceState } from '../recovery/restore.js';
@@ -20,6 +22,7 @@ import { ReadableStore } from '../readable-store.js';
 import { refoldedBatches, type OlderBatches } from './refolded-batches.js';
 import type { StoreParts } from '../store-parts.js';
 import type { ProjectOptions } from '../types/readable-store.js';
+import { checkProjection } from './check-projection.js';
 import { SLICE_MS } from './new-build.js';
 import type { Parked } from '../../txn/projection-build/parked-batches.js';
 import type { MetadataStart } from '../../txn/metadata/store-metadata.js';
@@ -94,6 +97,8 @@ export class ProjectedStore extends ReadableStore implements Listener {
   #parked: readonly Parked[];
   #hold: Hold;
   #failure: MemoirError | undefined;
+  /** True if `replay` has changed the folds, so that earlier batches were folded by others. */
+  #hasMixedFolds = false;
   readonly #closing = new AbortController();
   /** True after the source was restored, until the projection has been rebuilt. */
   #isOutdated = false;
@@ -135,6 +140,12 @@ export class ProjectedStore extends ReadableStore implements Listener {
 
   get failure(): MemoirError | undefined {
     return this.#failure;
+  }
+
+  override check(): void {
+    checkStructures(this.#parts);
+    if (this.#parked.length > 0 || this.#hasMixedFolds || this.#isOutdated) return;
+    checkProjection(this.#definition, this.#parts, this.#start.source);
   }
 
   deliver(batch: AnyBatch): void {
@@ -283,6 +294,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
     // Before the new state is adopted, since a listener that hears of the reset may close the projection.
     this.#hold.release();
     this.#hold = this.#heldBy(built);
+    this.#hasMixedFolds = false;
     this.#take(built);
   }
 
@@ -319,6 +331,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
     const at = own.timeOf(before);
     const rows = await hashRows(made, settings.stateHash, platform);
     // If the source was restored in the meantime, the next turn rebuilds the projection with these folds.
+    this.#hasMixedFolds ||= definition !== this.#definition && before > 0;
     this.#definition = definition;
     streams.checkOpen();
     if (this.#isRestored()) return;
@@ -337,19 +350,23 @@ export class ProjectedStore extends ReadableStore implements Listener {
     this.#state = this.#stateOn(this.#parts.engine, definition);
     this.#parked = reached.parked;
     const { head, at } = reached;
-    replaceState(this.#parts, { engine, head, at, ...projectionMetadata(reached) }, this.#start.source.log.lineage);
+    const { settings, log } = this.#start.source;
+    replaceState(this.#parts, { engine, head, at, ...projectionMetadata(reached, settings) }, log.lineage);
   }
 }
 
 /** Folds a batch and passes its changes on, while they can still be undone. */
 type Work = (take: (changes: readonly AnyChange[]) => void) => void;
 
-/** The sequences that record, in the state of a projection, its version and the batches that it lacks. */
-export function projectionMetadata({ state, rows, parked }: ProjectionState): Omit<MetadataStart, 'head'> {
+/** The sequences that record the version and dependencies of a projection, and the batches that it lacks. */
+export function projectionMetadata(
+  { state, rows, parked }: ProjectionState,
+  source: DependencySources,
+): Omit<MetadataStart, 'head'> {
   const { name, version } = state.definition;
   const all = { [versionSequence(name)]: version, ...parkedSequences(parked.map(({ offset }) => offset)) };
   return {
-    sequences: new Map(Object.entries(all)),
+    sequences: new Map([...Object.entries(all), ...new DependencyRecord(state.definition, source).entries]),
     streams: new Map(),
     unknown: new UnknownTables(),
     ids: [],

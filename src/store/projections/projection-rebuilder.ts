@@ -2,24 +2,26 @@ import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { ignoreRejection, isThenable } from '../../platform/promises.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import {
+  checkIndexes,
   checkSources,
   sortByDependency,
   checkReplacement,
 } from '../../projections/definition/projection-dependencies.js';
 import { projectionOf, type ProjectionDefinition } from '../../projections/definition/projection.js';
-import { versionSequence } from '../../txn/metadata/reserved-sequences.js';
+import { dependencySequence, versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import {
   tablesForRebuild,
   SourceCopyNeeded,
   type StandaloneProjection,
 } from '../../txn/projection-build/standalone-projection.js';
 import { withReplaced, replaceTables } from '../../txn/projection-build/table-replacement.js';
+import { DependencyRecord } from '../../txn/projection-build/dependency-record.js';
 import { refuseOutdated } from '../../txn/projection-build/projection-versions.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { StoreWriter } from '../writers/store-writer.js';
 import type { StoreParts } from '../store-parts.js';
 import type { RebuildOptions } from '../types/rebuild.js';
-import { emptyState, newBuild, SLICE_MS, type Pace } from './new-build.js';
+import { canBuild, emptyState, newBuild, SLICE_MS, type Pace } from './new-build.js';
 
 /** Decides, given the rows that differ, whether a rebuilt projection replaces the present one. */
 type Accept = (changes: readonly AnyChange[]) => unknown;
@@ -58,7 +60,7 @@ export class ProjectionRebuilder {
     return this.#rebuild(checkReplacement(present, given), { sliceMs, signal }, accept as Accept | undefined);
   }
 
-  /** Rebuilds, one after the other, the projections whose tables were made by another version or are missing. */
+  /** Rebuilds, one by one, the projections whose tables are missing or were made with other folds or dependencies. */
   async rebuildStale(): Promise<void> {
     for (const definition of this.suspendStale()) await this.#rebuild(definition, { sliceMs: SLICE_MS });
   }
@@ -77,13 +79,18 @@ export class ProjectionRebuilder {
     return this.#parts.allMetadata.at(-1)!.sequences;
   }
 
-  /** Finds the stale projections and stops folding them until they are rebuilt. */
+  /**
+   * Finds the stale projections and stops folding them until they are rebuilt.
+   *
+   * @throws `ProjectionStale` if one has become wrong by a change of its dependencies, and cannot be rebuilt
+   */
   suspendStale(): readonly ProjectionDefinition[] {
     const { projector, log, gaps } = this.#parts;
     if (projector === undefined || log.head === 0) return [];
     const sequences = this.#sequences;
-    const isStale = ({ name, version }: ProjectionDefinition): boolean =>
-      sequences.get(versionSequence(name)) !== version || gaps.isOpen(name);
+    const changed = projector.definitions.filter((one) => this.#needsRebuildForDependencies(one));
+    const isStale = (one: ProjectionDefinition): boolean =>
+      sequences.get(versionSequence(one.name)) !== one.version || gaps.isOpen(one.name) || changed.includes(one);
     const stale = projector.definitions.filter(isStale);
     for (const { name } of stale) {
       // A negative version says that batches were written without the projection.
@@ -93,9 +100,29 @@ export class ProjectionRebuilder {
     return stale;
   }
 
+  /** If the dependencies have changed and no rebuild is possible, the stored tables are kept or refused here. */
+  #needsRebuildForDependencies(definition: ProjectionDefinition): boolean {
+    const { projector, settings, gaps, log } = this.#parts;
+    const { name, version } = definition;
+    const sequences = this.#sequences;
+    const record = new DependencyRecord(definition, settings);
+    const change = record.changeSince(sequences);
+    if (change === undefined) return false;
+    if (canBuild(this.#parts, this.#writer, definition)) {
+      if (change.kind === 'migrations' && change.forbidsUse) gaps.startMigration(name);
+      return true;
+    }
+    if (projector!.isHandled(name) || Math.abs(sequences.get(versionSequence(name)) ?? 0) !== version) return false;
+    record.keepOrRefuse(name, sequences, settings.onError);
+    projector!.adopt(name);
+    gaps.endMigration(name, log.head);
+    return false;
+  }
+
   async #rebuild(next: ProjectionDefinition, pace: Pace, accept?: Accept): Promise<unknown> {
     const { projector, settings, engine } = this.#parts;
     checkSources('projection', next, engine.definitions, new Set(settings.events.keys()));
+    checkIndexes('projection', next, engine.definitions);
     // The swap at the end would refuse a circle of projections; refuse it before the work.
     sortByDependency(withReplaced(projector!.definitions, next));
     try {
@@ -132,10 +159,13 @@ export class ProjectionRebuilder {
     const { projector, transactions, committer, log, gaps } = this.#parts;
     const { definition } = state;
     const { name, version } = definition;
+    // An index may have been dropped during the build.
+    checkIndexes('projection', definition, this.#parts.engine.definitions);
     // Read the definitions again: another projection may have been rebuilt in the meantime.
     const ordered = sortByDependency(withReplaced(projector!.definitions, definition));
     const restore = projector!.replace(ordered, committer.head + 1, log.head);
     const swap = (tx: OpenTransaction): readonly AnyChange[] => {
+      if (gaps.isMigrating(name)) tx.setSequence(dependencySequence(name, 'since'), tx.offset);
       const changes = replaceTables(tx, state, projector!);
       if (accept !== undefined) checkAccepted(name, accept(changesOf(definition, changes)));
       return changes;
@@ -144,6 +174,7 @@ export class ProjectionRebuilder {
       const batch = transactions.append(swap, { projection: name, version });
       projector!.resume(name);
       gaps.close(name, batch.offset);
+      gaps.endMigration(name, batch.offset);
       return batch;
     } catch (error) {
       restore();

@@ -5,6 +5,7 @@ import { platform } from '../../platform/platform.js';
 import { LoadedState } from '../../projections/snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../../projections/snapshots/verified-snapshot.js';
 import { Engine } from '../../projections/tables/engine.js';
+import { adoptProjections } from '../../txn/projection-build/stored-projections.js';
 import type { StoreSettings } from '../store-options.js';
 import { snapshotLayoutFor } from '../store-parts.js';
 import { missingUpgrades } from '../upgrades/pending-upgrades.js';
@@ -34,6 +35,7 @@ export async function initializeLog(
     const upgraded = upgradedSnapshot(settings, image);
     return durableLog.begin({ lineage, offset: upgraded.offset, snapshot: upgraded.chunks() });
   }
+  adoptProjections(loaded, settings, { written: image.schema, today });
   await checkReferencesInSlices(loaded.engine, settings);
   const snapshot = loaded.snapshot(snapshotLayoutFor(codec, today, loaded), lineage, platform);
   await durableLog.begin({ lineage, offset: image.offset, snapshot: snapshot.chunks() });

@@ -19,6 +19,7 @@ import type { StoreMetadata } from '../../txn/metadata/store-metadata.js';
 import { ProjectionGaps } from '../../txn/projection-build/projection-gaps.js';
 import { StoredSchemas } from './stored-schemas.js';
 import { forgetMissingTables } from '../../txn/projection-build/projection-versions.js';
+import { knownChanges } from '../../txn/projection-build/stored-projections.js';
 import { readBeforeSnapshot, readStoredBatches, loadNewestSnapshot, approximateBytes } from './read-log.js';
 import type { LogReadOptions, StoredBatch } from './read-log.js';
 import type { Committer } from '../../txn/commit/committer.js';
@@ -90,7 +91,7 @@ export async function recoverStore({
   const recovery = {
     ...logReadOptions(settings, durableLog, today, metadata),
     onSchema: (written: StoreSchema, from: number): void => {
-      schemas.add(written);
+      schemas.add(written, from);
       if (from > 0) gaps.addSchema(written, today, from);
     },
   };
@@ -126,12 +127,23 @@ export async function recoverStore({
   consumers?.pin(retention);
   await replay(parts, batches, snapshotHead, head);
   schemas.checkOwner(settings.upgrades);
+  markChangedProjections(parts, schemas.newest(head > snapshotHead), today);
   if (pending !== metadata) pending.reset({ head: log.head, ...metadata.capture() });
   checkUniqueKeys(engine);
   retention.startAt(Math.max(snapshotHead, firstKept - 1));
   retention.trim();
   parts.feed.reset();
   return parts;
+}
+
+/** Marks the projections of which the schema of the newest state shows that they are out of date. */
+function markChangedProjections(parts: StoreParts, written: StoreSchema | undefined, today: CurrentSchema): void {
+  if (written === undefined) return;
+  const { settings, metadata, gaps, log } = parts;
+  gaps.addMigrations({ written, today }, log.head);
+  gaps.addRecordedMigrations(metadata.sequences);
+  for (const [sequence, value] of knownChanges(settings.projections, metadata.sequences, { written, today }))
+    metadata.setSequence(sequence, value);
 }
 
 /** Adds batches to the log in memory, and applies those that a snapshot does not have. */

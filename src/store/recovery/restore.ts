@@ -12,7 +12,9 @@ import { missingUpgrades, refuseMissingUpgrades } from '../upgrades/pending-upgr
 import { rebuildOutdated } from '../../txn/projection-build/offline-build.js';
 import type { RestoreOptions } from '../types/options.js';
 import { withoutUnknownProjections } from '../../txn/metadata/reserved-sequences.js';
-import { forgetMissingTables, refuseOutdated } from '../../txn/projection-build/projection-versions.js';
+import { DependencyRecord } from '../../txn/projection-build/dependency-record.js';
+import { refuseOutdated } from '../../txn/projection-build/projection-versions.js';
+import { adoptProjections } from '../../txn/projection-build/stored-projections.js';
 import type { MetadataStart } from '../../txn/metadata/store-metadata.js';
 import { approximateBytes } from './read-log.js';
 
@@ -57,7 +59,7 @@ export class SnapshotRestore {
     const { engine, plan } = createLoadTarget(parts, options);
     const { image, loaded } = await LoadedState.verified(given as Uint8Array, { codec, ...reading }, engine, plan);
     checkUpgrades(loaded, parts);
-    await updateProjections(loaded, parts, options);
+    await updateProjections(loaded, image, parts, options);
     parts.streams.checkOpen();
     return new SnapshotRestore(parts, image, loaded, options);
   }
@@ -91,6 +93,7 @@ export class SnapshotRestore {
       const loaded = this.#loaded;
       if (loaded !== undefined && this.#parts.engine.hasSameDefinitions(loaded.engine)) {
         checkProjectionVersions(loaded, this.#parts);
+        checkProjectionOptions(loaded, this.#parts);
         return await act(loaded);
       }
       await this.load();
@@ -104,7 +107,7 @@ export class SnapshotRestore {
       const { engine, plan } = createLoadTarget(this.#parts, this.#options);
       const loaded = await LoadedState.loadInSlices(this.#image, engine, plan);
       checkUpgrades(loaded, this.#parts);
-      await updateProjections(loaded, this.#parts, this.#options);
+      await updateProjections(loaded, this.#image, this.#parts, this.#options);
       this.#loaded = loaded;
     }
     streams.checkOpen();
@@ -130,21 +133,43 @@ function checkUpgrades(loaded: LoadedState, { settings }: StoreParts): void {
   refuseMissingUpgrades(missingUpgrades(settings.upgrades, loaded), 'the snapshot', advice);
 }
 
-/** Refuses a state whose projections were made by other versions, or rebuilds them if the options say so. */
-async function updateProjections(loaded: LoadedState, parts: StoreParts, options: RestoreOptions): Promise<void> {
+/**
+ * Rebuilds the projections of a state whose dependencies have changed. Those that were made by other versions are
+ * refused, or rebuilt if the options say so.
+ */
+async function updateProjections(
+  loaded: LoadedState,
+  image: VerifiedSnapshotFile,
+  parts: StoreParts,
+  options: RestoreOptions,
+): Promise<void> {
   const { projector, settings } = parts;
   if (loaded.head === 0) return;
-  forgetMissingTables(loaded, settings.projections);
-  if (options.projections === undefined) return checkProjectionVersions(loaded, parts);
-  const definitions = projector?.definitions ?? [];
+  const definitions = projector?.definitionsAt(parts.log.head) ?? [];
+  const today = currentSchema({ ...settings, definitions: loaded.engine.definitions });
+  adoptProjections(loaded, { ...settings, projections: definitions }, { written: image.schema, today });
+  if (options.projections === undefined) checkProjectionVersions(loaded, parts);
   // Tables of removed projections are not loaded. With their versions left, they would seem up to date if added again.
-  loaded.sequences = withoutUnknownProjections(loaded.sequences, definitions);
+  else loaded.sequences = withoutUnknownProjections(loaded.sequences, definitions);
+  // A replica gets rebuilt tables from the store that it follows.
+  if (settings.isReadOnly) return;
   for await (const _ of inSlices(rebuildOutdated(loaded, definitions, settings), sliceMsOf(options), platform));
 }
 
 /** Compares with the projections at the head of the log, because a restore discards pending batches. */
 function checkProjectionVersions({ head, sequences }: LoadedState, { projector, log }: StoreParts): void {
   if (head > 0) refuseOutdated(projector?.definitionsAt(log.head) ?? [], sequences);
+}
+
+/** Refuses a state that was loaded before a projection was rebuilt with the same version and other options. */
+function checkProjectionOptions({ head, sequences }: LoadedState, { projector, log, settings }: StoreParts): void {
+  if (head === 0 || settings.isReadOnly) return;
+  for (const definition of projector?.definitionsAt(log.head) ?? []) {
+    if (new DependencyRecord(definition, settings).changeSince(sequences) === undefined) continue;
+    const { name: projection } = definition;
+    const message = `the projection ${projection} was rebuilt while the snapshot was loaded: restore it again`;
+    throw new MemoirError('ProjectionStale', message, { reason: 'DependencyChanged', projection });
+  }
 }
 
 function checkLineage(lineage: unknown): string {

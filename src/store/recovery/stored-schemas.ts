@@ -6,13 +6,21 @@ import { MemoirError } from '../../platform/errors.js';
 export class StoredSchemas {
   readonly #today: CurrentSchema;
   readonly #all: StoreSchema[] = [];
+  #ofSnapshot: StoreSchema | undefined;
 
   constructor(today: CurrentSchema) {
     this.#today = today;
   }
 
-  add(schema: StoreSchema): void {
+  /** @param from the first batch with this schema; 0 for that of a snapshot */
+  add(schema: StoreSchema, from: number): void {
     this.#all.push(schema);
+    if (from === 0) this.#ofSnapshot = schema;
+  }
+
+  /** The schema that the newest state was written with; undefined for an empty log. */
+  newest(hasBatchesAfterSnapshot: boolean): StoreSchema | undefined {
+    return hasBatchesAfterSnapshot ? this.#all.at(-1) : this.#ofSnapshot;
   }
 
   /**

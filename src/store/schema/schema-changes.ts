@@ -11,6 +11,7 @@ import type { IndexBuild } from '../../projections/indexes/index-build.js';
 import type { LiveQueries } from '../../projections/queries/live/live-queries.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { Committer } from '../../txn/commit/committer.js';
+import type { Projector } from '../../txn/projector.js';
 import type { TransactionRunner } from '../../txn/transaction-runner.js';
 import { checkAddedRows } from './check-added-rows.js';
 import type { TableConstraints } from './table-constraints.js';
@@ -21,6 +22,7 @@ export interface SchemaChangesParts {
   readonly onError: (error: unknown) => void;
   readonly committer: Committer;
   readonly liveQueries: LiveQueries;
+  readonly projector: Projector | undefined;
   readonly transactions: TransactionRunner;
   /** @throws `StoreClosed` */
   readonly checkOpen: () => void;
@@ -108,6 +110,11 @@ export class SchemaChanges {
     }
     if (definition.expires !== undefined && name === expiryIndexName(definition.expires))
       throw invalidDefinition(`indexes.${name}`, `\`expires\` of the table ${table} needs this index`);
+    const projection = this.#parts.projector?.readerOf(table, index.plan);
+    if (projection !== undefined) {
+      const advice = 'keep it, or first rebuild the projection with folds and `indexes` that do without it';
+      throw invalidDefinition(`indexes.${name}`, `the projection ${projection} needs this index: ${advice}`);
+    }
     registry.drop(index);
     this.#parts.liveQueries.onIndexDropped(index);
   }

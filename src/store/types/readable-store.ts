@@ -201,7 +201,11 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents> {
    * @throws `OptionInvalid` if the store keeps no hash, `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`
    */
   stateHash(offset?: number | Position): string;
-  /** Checks the store's internal structures against each other, in time linear in the rows. @throws `Defect` */
+  /**
+   * Checks the store's internal structures against each other, and folds its projections again to compare their
+   * tables. It takes time linear in the rows and the retained batches.
+   * @throws `Defect`, with the reason `ProjectionDiffers` for a projection; `ProjectionFailed` if a fold throws
+   */
   check(): void;
   /**
    * Starts a projection that follows this store at its own pace, outside its transactions, with tables of its own.

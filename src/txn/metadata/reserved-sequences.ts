@@ -1,3 +1,5 @@
+import { DEPENDENCY_PREFIX, isHashedSequence } from '../../log/format/dependency-sequences.js';
+
 /** Sequences with this prefix hold internal state; `nextId` refuses them. */
 export const RESERVED_PREFIX = 'memoir.';
 
@@ -33,6 +35,16 @@ export function versionSequence(projection: string): string {
   return VERSION_PREFIX + projection;
 }
 
+/** `since` is the offset of the last rebuild after a migration; `DependencyRecord` explains the others. */
+const DEPENDENCY_KINDS = ['options', 'migrations', 'definitions', 'conversions', 'since'] as const;
+
+export type DependencyKind = (typeof DEPENDENCY_KINDS)[number];
+
+/** The sequence that records one kind of the dependencies that a projection's tables were made with. */
+export function dependencySequence(projection: string, kind: DependencyKind): string {
+  return `${DEPENDENCY_PREFIX}${kind}.${projection}`;
+}
+
 /** The projections whose tables are up to date, with their versions. */
 export function currentProjections(sequences: ReadonlyMap<string, number>): readonly (readonly [string, number])[] {
   return [...sequences]
@@ -40,13 +52,19 @@ export function currentProjections(sequences: ReadonlyMap<string, number>): read
     .map(([name, version]) => [name.slice(VERSION_PREFIX.length), version]);
 }
 
-/** Drops the versions of all projections but these. */
+/** Drops the versions and dependencies of all projections but these. */
 export function withoutUnknownProjections(
   sequences: ReadonlyMap<string, number>,
   projections: readonly { readonly name: string }[],
 ): ReadonlyMap<string, number> {
-  const known = new Set(projections.map(({ name }) => versionSequence(name)));
-  return new Map([...sequences].filter(([name]) => known.has(name) || !name.startsWith(VERSION_PREFIX)));
+  const known = new Set(
+    projections.flatMap(({ name }) => [
+      versionSequence(name),
+      ...DEPENDENCY_KINDS.map((kind) => dependencySequence(name, kind)),
+    ]),
+  );
+  const isOfProjection = (name: string): boolean => name.startsWith(VERSION_PREFIX) || !isHashedSequence(name);
+  return new Map([...sequences].filter(([name]) => known.has(name) || !isOfProjection(name)));
 }
 
 /** The sequences that record which batches a projection has parked, by their offsets. */

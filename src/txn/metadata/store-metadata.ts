@@ -2,6 +2,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableSchema } from '../../codecs/schema/store-schema.js';
 import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
+import { hashedSequences, isHashedSequence } from '../../log/format/dependency-sequences.js';
 import { UnknownTables } from '../../projections/snapshots/unknown-tables.js';
 import { currentProjections } from './reserved-sequences.js';
 import { RecentTransactionIds } from './recent-transaction-ids.js';
@@ -85,7 +86,7 @@ export class StoreMetadata {
     this.#unknownCaptured = true;
     if (this.hash === undefined || rows === undefined) return;
     this.hash.reset(rows);
-    for (const sequence of sequences) this.hash.replace('sequence', undefined, sequence);
+    for (const sequence of hashedSequences(sequences)) this.hash.replace('sequence', undefined, sequence);
     for (const stream of streams) this.hash.replace('stream', undefined, stream);
     for (const id of this.#ids.capture()) this.hash.replace('id', undefined, hashedId(id));
     this.hash.finishReset(head);
@@ -134,11 +135,7 @@ export class StoreMetadata {
    */
   apply(batch: AnyBatch, head = batch.offset, hashed = batch): void {
     const { id, offset, at, hasGeneratedId, sequences, events } = batch;
-    if (sequences !== undefined) {
-      if (this.#sequencesCaptured) this.#sequences = new Map(this.#sequences);
-      this.#sequencesCaptured = false;
-      for (const [name, last] of Object.entries(sequences)) this.#setSequence(name, last);
-    }
+    if (sequences !== undefined) for (const [name, last] of Object.entries(sequences)) this.setSequence(name, last);
     if (events.length > 0) this.#applyEvents(events);
     if (id !== undefined && hasGeneratedId !== true && offset > head - this.#idWindow) {
       const added = { id, offset, at };
@@ -170,9 +167,13 @@ export class StoreMetadata {
     for (const batch of pending) this.apply(batch);
   }
 
-  #setSequence(name: string, last: number): void {
+  /** Without a batch, only sequences outside the state hash may be set. */
+  setSequence(name: string, last: number): void {
+    if (this.#sequencesCaptured) this.#sequences = new Map(this.#sequences);
+    this.#sequencesCaptured = false;
     const before = this.#sequences.get(name);
-    this.hash?.replace('sequence', before === undefined ? undefined : [name, before], [name, last]);
+    if (this.hash !== undefined && isHashedSequence(name))
+      this.hash.replace('sequence', before === undefined ? undefined : [name, before], [name, last]);
     this.#sequences.set(name, last);
   }
 

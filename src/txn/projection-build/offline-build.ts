@@ -5,12 +5,16 @@ import { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import { tableLabel } from '../../codecs/values/state-hash.js';
 import { Projector } from '../projector.js';
 import { OpenTransaction } from '../transaction.js';
+import { DependencyRecord } from './dependency-record.js';
 import { refuseOutdated } from './projection-versions.js';
 import { insertBatches, StandaloneProjection, tablesForRebuild } from './standalone-projection.js';
 import type { StandaloneProjectionParts } from './standalone-projection.js';
 import { HEAD_SCOPE, replaceTables } from './table-replacement.js';
 
-type Settings = StandaloneProjectionParts['settings'] & { readonly filterRows: number };
+type Settings = StandaloneProjectionParts['settings'] & {
+  readonly filterRows: number;
+  readonly onError: (error: unknown) => void;
+};
 
 /**
  * Rebuilds stale projections in a state that was loaded from a snapshot and is not in use yet, from its rows. This
@@ -25,11 +29,14 @@ export function* rebuildOutdated(
   settings: Settings,
 ): Generator<undefined> {
   const projector = new Projector(definitions, settings);
+  const ofLog = definitions.filter(({ from }) => from === 'log');
+  refuseOutdated(ofLog, loaded.sequences);
+  for (const definition of ofLog) {
+    const record = new DependencyRecord(definition, settings);
+    record.keepOrRefuse(definition.name, loaded.sequences, settings.onError);
+    loaded.sequences = new Map([...loaded.sequences, ...record.entries]);
+  }
   const stale = projector.stale(loaded.sequences);
-  refuseOutdated(
-    stale.filter(({ from }) => from === 'log'),
-    loaded.sequences,
-  );
   for (const { name } of stale) projector.suspend(name);
   for (const definition of stale) {
     const engine = new Engine(tablesForRebuild(definition, loaded.engine), settings.filterRows);

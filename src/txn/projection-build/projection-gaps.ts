@@ -4,7 +4,9 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
-import { versionSequence } from '../metadata/reserved-sequences.js';
+import { dependencySequence, versionSequence } from '../metadata/reserved-sequences.js';
+import { derivedTablesOf } from './projection-versions.js';
+import { hasMigratedInput, type Schemas } from './stored-projections.js';
 
 interface Gap {
   readonly from: number;
@@ -14,7 +16,7 @@ interface Gap {
 
 /**
  * The offsets at which the tables of a projection are missing or out of date, because a program without the projection
- * wrote the batches.
+ * wrote the batches, or because its input has been migrated since.
  */
 export class ProjectionGaps {
   readonly #projections: readonly ProjectionDefinition[];
@@ -23,6 +25,8 @@ export class ProjectionGaps {
   /** The projections whose tables the present schema lacks. */
   #missing: readonly string[] = [];
   #isFirst = true;
+  /** By projection: the first offset whose tables were made from migrated input; Infinity if there is none yet. */
+  readonly #migratedFrom = new Map<string, number>();
 
   constructor(projections: readonly ProjectionDefinition[]) {
     this.#projections = projections;
@@ -31,12 +35,47 @@ export class ProjectionGaps {
   /** Records the schema of the batches from an offset on, in the order of their offsets. */
   addSchema(written: StoreSchema, today: CurrentSchema, offset: number): void {
     const missing = this.#projections.filter(
-      ({ tables }) => ![...tables.keys()].every((table) => canReadTable(written, today, table)),
+      (one) => !derivedTablesOf(one, this.#projections).every((table) => canReadTable(written, today, table)),
     );
     this.#missing = missing.map(({ name }) => name);
     // What came before the oldest batch is unknown, so the gap may be longer.
     for (const name of this.#missing) this.open(name, this.#isFirst ? 0 : offset);
     this.#isFirst = false;
+    this.addMigrations({ written, today }, offset);
+  }
+
+  /** Records whether the input of the states from an offset on is migrated when it is read. */
+  addMigrations(schemas: Schemas, offset: number): void {
+    for (const projection of this.#projections) {
+      if (hasMigratedInput(projection, schemas)) this.startMigration(projection.name);
+      else this.endMigration(projection.name, offset);
+    }
+  }
+
+  /** All states so far have tables that were made from input before its migration. */
+  startMigration(projection: string): void {
+    this.#migratedFrom.set(projection, Infinity);
+  }
+
+  endMigration(projection: string, from: number): void {
+    if (this.isMigrating(projection)) this.#migratedFrom.set(projection, from);
+  }
+
+  /** True if the tables can be read at the head. */
+  isUpToDate(projection: string): boolean {
+    return !this.isOpen(projection) && !this.isMigrating(projection);
+  }
+
+  isMigrating(projection: string): boolean {
+    return this.#migratedFrom.get(projection) === Infinity;
+  }
+
+  /** Adds the migrations that a state records, since the batches before them may not have been read. */
+  addRecordedMigrations(sequences: ReadonlyMap<string, number>): void {
+    for (const { name } of this.#projections) {
+      const since = sequences.get(dependencySequence(name, 'since'));
+      if (since !== undefined) this.#migratedFrom.set(name, Math.max(since, this.#migratedFrom.get(name) ?? 0));
+    }
   }
 
   /** A batch that has the version of a projection also has its rebuilt tables. */
@@ -48,7 +87,7 @@ export class ProjectionGaps {
     }
   }
 
-  /** True if the tables are out of date at the head. */
+  /** True if the newest batch was written without the projection. */
   isOpen(projection: string): boolean {
     return this.#gaps.get(projection)?.at(-1)?.to === Infinity;
   }
@@ -71,21 +110,24 @@ export class ProjectionGaps {
   /** The state has been replaced by one without gaps. */
   reset(): void {
     this.#gaps.clear();
+    this.#migratedFrom.clear();
   }
 
   /** @throws `ProjectionStale` if the table belongs to a projection that is out of date at this offset */
   check(table: string, offset: number): void {
-    if (this.#gaps.size === 0) return;
+    if (this.#gaps.size + this.#migratedFrom.size === 0) return;
     const projection = this.#projections.find(({ tables }) => tables.has(table))?.name;
     const gap = this.#gaps.get(projection!)?.find(({ from, to }) => from <= offset && offset <= to);
-    if (gap === undefined) return;
+    const first = Math.max((gap?.to ?? -1) + 1, this.#migratedFrom.get(projection!) ?? 0);
+    if (offset >= first) return;
+    const cause = gap === undefined ? '`migrate` has changed the input of' : 'its batch was written without';
     const hint =
-      gap.to === Infinity
+      first === Infinity
         ? 'open the log for writing with this projection, which rebuilds it'
-        : `read it at offset ${gap.to + 1} or later`;
+        : `read it at offset ${first} or later`;
     throw new MemoirError(
       'ProjectionStale',
-      `table ${table} is not up to date at offset ${offset}, because its batch was written without the projection ` +
+      `table ${table} is not up to date at offset ${offset}, because ${cause} the projection ` +
         `${projection}: ${hint}`,
       { table, projection: projection!, offset },
     );

@@ -3,10 +3,21 @@ import type { ProjectionDefinition } from '../../projections/definition/projecti
 import { versionSequence } from '../metadata/reserved-sequences.js';
 
 /** What a snapshot says about projections. */
-interface SnapshotVersions {
+export interface SnapshotVersions {
   sequences: ReadonlyMap<string, number>;
   /** The tables that it contains. */
   readonly tables: ReadonlySet<string>;
+}
+
+/**
+ * The tables of a projection, and those of other projections that it reads. If stored rows of such a source cannot be
+ * read, its rebuild inserts all rows, and this projection would fold them a second time.
+ */
+export function derivedTablesOf(
+  { tables, sources }: ProjectionDefinition,
+  all: readonly ProjectionDefinition[],
+): readonly string[] {
+  return [...tables.keys(), ...[...sources.keys()].filter((name) => all.some((one) => one.tables.has(name)))];
 }
 
 /**
@@ -14,7 +25,9 @@ interface SnapshotVersions {
  * store without these projections, on a log that had them.
  */
 export function forgetMissingTables(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
-  const missing = projections.filter(({ tables }) => [...tables.keys()].some((name) => !state.tables.has(name)));
+  const missing = projections.filter((one) =>
+    derivedTablesOf(one, projections).some((name) => !state.tables.has(name)),
+  );
   if (missing.length === 0) return;
   const names = new Set(missing.map(({ name }) => versionSequence(name)));
   state.sequences = new Map([...state.sequences].filter(([name]) => !names.has(name)));

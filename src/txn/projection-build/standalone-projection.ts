@@ -6,7 +6,7 @@ import { applyChange } from '../../projections/tables/apply-batch.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import { changeOf } from '../writes/row-change.js';
-import { Projector, type PurityChecks } from '../projector.js';
+import { Projector, type ProjectorSettings } from '../projector.js';
 import { OpenTransaction } from '../transaction.js';
 import type { Limits } from '../writes/write-context.js';
 
@@ -14,7 +14,7 @@ export interface StandaloneProjectionParts {
   /** Has the projection's tables and, if its folds read them, its sources. */
   readonly engine: Engine;
   readonly definition: ProjectionDefinition;
-  readonly settings: Limits & PurityChecks;
+  readonly settings: Limits & ProjectorSettings;
 }
 
 /** Receives the changes of a batch while it can still be rolled back. If this throws, it is. */
@@ -145,12 +145,20 @@ export function tablesForRebuild(
   return new Map(names.map((name) => [name, present.get(name) ?? tables.get(name)!]));
 }
 
-/** The same for a projection that is not part of the store, whose tables may have the names of others in the store. */
+/**
+ * The same for a projection that is not part of the store, whose tables may have the names of others in the store. Its
+ * copies of the sources have the indexes that it defines, even if the store has dropped or changed them.
+ */
 export function tablesForFollower(
   { tables, sources }: ProjectionDefinition,
   { definitions }: Engine,
 ): Engine['definitions'] {
-  return new Map([...[...sources.keys()].map((name) => [name, definitions.get(name)!] as const), ...tables]);
+  const copies = [...sources].map(([name, own]) => {
+    const present = definitions.get(name)!;
+    const others = present.indexes.filter((plan) => !own.indexes.some((one) => one.name === plan.name));
+    return [name, { ...present, indexes: [...own.indexes, ...others] }] as const;
+  });
+  return new Map([...copies, ...tables]);
 }
 
 /** Batches that insert the rows of a source. */

@@ -4,7 +4,6 @@ import type { ProjectionDefinition } from '../../projections/definition/projecti
 import { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { ReadContext } from '../../projections/queries/read-context.js';
-import { versionSequence } from '../metadata/reserved-sequences.js';
 import type { Projector } from '../projector.js';
 import { changeOf } from '../writes/row-change.js';
 import type { OpenTransaction } from '../transaction.js';
@@ -23,10 +22,7 @@ export function replaceTables(
   for (const name of definition.tables.keys()) {
     replaceRows(tx, tx.engine.tables.get(name)!, rebuilt.engine.tables.get(name)!);
   }
-  // Recorded even if it is the same: it says that this batch has the rebuilt tables.
-  tx.recordSequence(versionSequence(definition.name), definition.version);
-  // If this is the very first batch, the versions of the other projections are not recorded yet.
-  projector.recordVersions(tx);
+  projector.recordVersions(tx, definition.name);
   return projector.fold(tx, tx.engine.changes(changeOf), []);
 }
 

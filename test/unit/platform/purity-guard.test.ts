@@ -210,7 +210,7 @@ describe('a store with projections', () => {
     const second = () => store.transact((tx) => tx.orders.insert({ id: 'o2' }));
     expect(second).toThrow(expect.objectContaining({ code: 'ImpureFold', table: 'seen', offset: 2 }) as Error);
     expect([store.head, store.now().seen.size]).toEqual([1, 1]);
-    store.check();
+    expect(() => store.check()).toThrow(expect.objectContaining({ reason: 'ProjectionDiffers' }) as Error);
 
     const pure = storeWith(() => 5, { checkPurity: { every: 1 }, batchChangesMax: 2 });
     pure.transact((tx) => tx.orders.insert({ id: 'o1' }));

@@ -1,0 +1,44 @@
+import { ValueError } from '../../codecs/bytes/value-error.js';
+import { isPlainObject } from '../../codecs/values/plain-data.js';
+
+/**
+ * Sequences with this prefix record what projections depend on. They are not part of the state hash. Snapshots have
+ * them in their header, because older versions of memoir verify the hash over all sequences in the body.
+ */
+export const DEPENDENCY_PREFIX = 'memoir.dependency.';
+
+/** The name of that field of the header. */
+export const DEPENDENCIES_NOTE = 'memoir.dependencies';
+
+type Sequences = ReadonlyMap<string, number>;
+
+export function isHashedSequence(name: string): boolean {
+  return !name.startsWith(DEPENDENCY_PREFIX);
+}
+
+export function hashedSequences(sequences: Sequences): Sequences {
+  return new Map([...sequences].filter(([name]) => isHashedSequence(name)));
+}
+
+/** The header field for the other sequences; none if there are no such sequences. */
+export function dependencyNotes(sequences: Sequences): Readonly<Record<string, string>> {
+  const entries = [...sequences].filter(([name]) => !isHashedSequence(name)).sort(([a], [b]) => (a < b ? -1 : 1));
+  return entries.length === 0 ? {} : { [DEPENDENCIES_NOTE]: JSON.stringify(Object.fromEntries(entries)) };
+}
+
+/** Parses that field. @throws a `ValueError` `Damaged` */
+export function readDependencyNote(text = '{}'): Sequences {
+  const data = parseOrUndefined(text);
+  const entries = isPlainObject(data) ? Object.entries(data) : undefined;
+  if (entries?.every(([name, value]) => !isHashedSequence(name) && Number.isSafeInteger(value)) !== true)
+    throw new ValueError('Damaged', 'has invalid dependencies of projections in its header');
+  return new Map(entries as [string, number][]);
+}
+
+function parseOrUndefined(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,70 @@
+import * as t from 'io-ts';
+import { describe, expect, it } from 'vitest';
+
+import { createStore, projection, table } from '../../../../src/index.js';
+import { errorOf } from '../../../support/thrown-errors.js';
+
+const orders = table(t.strict({ id: t.number, price: t.number }), { primaryKey: 'id' });
+const Sum = table(t.strict({ id: t.number, n: t.number }), { primaryKey: 'id' });
+
+/** A sum whose factor and key can be changed behind the store's back. */
+function setUp(from: 'rows' | 'log') {
+  const outside = { factor: 1, key: 0, isOn: true };
+  const sums = projection({
+    name: 'sums',
+    from,
+    sources: { orders },
+    tables: { sums: Sum },
+    on: {
+      changes: {
+        orders(tx, { before, after }) {
+          const { factor, key: id, isOn } = outside;
+          const n = (tx.sums.get(id)?.n ?? 0) + factor * ((after?.price ?? 0) - (before?.price ?? 0));
+          if (isOn) tx.sums.put({ id, n });
+        },
+      },
+    },
+  });
+  return { outside, sums };
+}
+
+const differs = { code: 'Defect', reason: 'ProjectionDiffers', projection: 'sums', table: 'sums', key: [0] };
+
+describe.each(['rows', 'log'] as const)('check() of a projection from %s', (from) => {
+  it.each([
+    ['another value', {}, { factor: 100 }],
+    ['a row too many', {}, { key: 1 }],
+    ['a missing row', { isOn: false }, { isOn: true }],
+  ])('finds %s', (_, before, after) => {
+    const { outside, sums } = setUp(from);
+    Object.assign(outside, before);
+    const store = createStore({ tables: { orders }, projections: [sums] });
+    store.transact((tx) => tx.orders.insert({ id: 1, price: 5 }));
+    store.check();
+    Object.assign(outside, after);
+    expect(errorOf(() => store.check())).toMatchObject(differs);
+  });
+
+  it('compares a follower at its own offset', async () => {
+    const { outside, sums } = setUp(from);
+    using store = createStore({ tables: { orders } });
+    store.transact((tx) => tx.orders.insert({ id: 1, price: 5 }));
+    const follower = await store.project(sums);
+    await follower.waitFor(1);
+    store.transact((tx) => tx.orders.insert({ id: 2, price: 5 }));
+    follower.check();
+    outside.factor = 2;
+    expect(errorOf(() => follower.check())).toMatchObject(differs);
+  });
+});
+
+describe('check() without the first batches', () => {
+  it('folds the rows, and allows for rounding', () => {
+    const { outside, sums } = setUp('rows');
+    const store = createStore({ tables: { orders }, projections: [sums], keep: { batches: 1 } });
+    for (const [i, price] of [0.1, 0.2, 0.3].entries()) store.transact((tx) => tx.orders.insert({ id: -i, price }));
+    store.check();
+    outside.factor = 1.001;
+    expect(errorOf(() => store.check())).toMatchObject(differs);
+  });
+});
