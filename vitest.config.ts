@@ -32,6 +32,7 @@ const slow = [
   'import',
   'index-history',
   'log-follower',
+  'named-consumer',
   'online-build',
   'projected-store-faults',
   'projected-store-rows',

@@ -34,6 +34,7 @@ export { valueCoder, type ValueCoder } from './codecs/schema/value-coder.js';
 export type { Batch, Change, ChangeKind, Meta } from './log/batch.js';
 export type {
   ConsumerPosition,
+  ConsumerStatus,
   ByteLog,
   Entry,
   FollowedLog,

@@ -127,6 +127,12 @@ export interface RewrittenFiles {
   readonly removed: readonly string[];
 }
 
+/**
+ * `held`: the batches that a named consumer has not read are kept for it. `released`: they are not, and it can continue
+ * as long as the log has them. `invalid`: the history that it has read was replaced.
+ */
+export type ConsumerStatus = 'held' | 'released' | 'invalid';
+
 /** How far a named consumer has read, and how long the log keeps batches for it. */
 export interface ConsumerPosition {
   readonly name: string;
@@ -135,6 +141,8 @@ export interface ConsumerPosition {
   readonly offset: number;
   readonly maxBytes: number;
   readonly maxAgeMs: number;
+  /** A position that was stored without it counts as `held`. */
+  readonly status?: ConsumerStatus;
 }
 
 export interface PositionStore {

@@ -30,9 +30,9 @@ export function lineageChangedError(log: Log, requested: string): MemoirError {
 }
 
 /** The first offset to read. @throws if it is before the floor or more than one after the head */
-export function startOffset(log: Log, from: number | Position): number {
+export function startOffset(log: Log, from: number | Position, floor = log.floor): number {
   const offset = Math.max(1, offsetOf(log, from));
-  if (offset < log.floor) throw compactedError(log, offset);
+  if (offset < floor) throw compactedError(log, offset, floor);
   if (offset > log.head + 1) throw inFutureError(log, offset);
   return offset;
 }

@@ -7,6 +7,7 @@ import type { LogPlan } from '../log/byte-log.js';
 import { DurableWriter } from './writers/durable-writer.js';
 import { SnapshotSchedule } from './writers/snapshot-schedule.js';
 import { SyncWriter } from './writers/sync-writer.js';
+import { storedBatches } from './history/stored-batches.js';
 import { NamedConsumers } from './consumers/named-consumers.js';
 import { checkPlan, openLog, settingsWith } from './open-log.js';
 import { readOnlyStore, durableStore } from './compose-store.js';
@@ -183,7 +184,7 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
     };
     let queue: CommitQueue | undefined;
     const metadata = new StoreMetadata(idWindow, stateHash ? new StateHashHistory() : undefined);
-    const consumers = durableLog.positions && (await NamedConsumers.load(durableLog.positions));
+    const consumers = durableLog.positions && (await NamedConsumers.load(durableLog.positions, durableLog));
     const hasLimits = [plan.snapshotEvery, plan.keep, options.keep].some((limit) => limit !== undefined);
     const compacts = hasLimits || durableLog.history !== 'kept';
     const savesByDefault = compacts && durableLog.history !== undefined;
@@ -198,7 +199,8 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
     // Those of a snapshot were checked before it was written to the log.
     if (settings.snapshot === undefined) await checkReferencesInSlices(parts.engine, settings);
     await new ProjectionRebuilder(parts, writer).rebuildStale();
-    consumers?.start(parts);
+    parts.streams.stored = storedBatches(parts, durableLog, () => writer.whenLogIsIdle());
+    consumers?.start();
     return durableStore(parts, sync ? new SyncWriter(parts, queue!, writer) : writer, consumers);
   } catch (error) {
     // The caller gets the first error.

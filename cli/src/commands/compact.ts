@@ -61,7 +61,7 @@ async function compactFiles(dir: string, keep: number): Promise<void> {
         `${dir} has no intact snapshot, so every batch is needed: pass --definitions, and one is saved first`,
       );
     const consumers = ((await log.positions?.load()) ?? []).filter(({ lineage }) => lineage === log.lineage);
-    const needed = consumers.map(({ offset }) => offset + 1);
+    const needed = consumers.filter(({ status }) => status !== 'invalid').map(({ offset }) => offset + 1);
     await log.compact(Math.min(oldest + 1, log.head - keep + 1, ...needed));
     await log.shelf.prune(oldest, SNAPSHOTS_KEPT);
   } finally {

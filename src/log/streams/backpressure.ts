@@ -51,6 +51,8 @@ export interface PendingBatches {
   take(): PendingItem | undefined;
   /** True while writers have to wait. */
   readonly isFull: boolean;
+  /** True if `isFull` can become true. */
+  readonly blocks?: boolean;
 }
 
 /** Creates the buffer of a policy. @throws `OptionInvalid` */
@@ -86,24 +88,24 @@ function queueOf(policy: unknown, mayBlock: boolean): PendingBatches {
 }
 
 class Queue implements PendingBatches {
+  readonly blocks: boolean;
   readonly #size: number;
-  readonly #blocks: boolean;
   #batches: AnyBatch[] = [];
   /** The index of the first batch not taken yet. */
   #start = 0;
 
   constructor(size: number, blocks: boolean) {
     this.#size = size;
-    this.#blocks = blocks;
+    this.blocks = blocks;
   }
 
   get isFull(): boolean {
-    return this.#blocks && this.#batches.length - this.#start >= this.#size;
+    return this.blocks && this.#batches.length - this.#start >= this.#size;
   }
 
   add(batch: AnyBatch): void {
     const waiting = this.#batches.length - this.#start;
-    if (!this.#blocks && waiting === this.#size) {
+    if (!this.blocks && waiting === this.#size) {
       const { offset } = this.#batches[this.#start]!;
       throw new MemoirError(
         'ConsumerTooSlow',
@@ -117,8 +119,9 @@ class Queue implements PendingBatches {
 
   take(): AnyBatch | undefined {
     const batch = this.#batches[this.#start++];
-    if (this.#start >= this.#batches.length) {
-      this.#batches = [];
+    // Also if some remain: the queue of a consumer that always lags is never empty.
+    if (this.#start * 2 >= this.#batches.length) {
+      this.#batches = this.#batches.slice(this.#start);
       this.#start = 0;
     }
     return batch;

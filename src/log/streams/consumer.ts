@@ -53,6 +53,7 @@ export class Consumer implements Listener, Consumption {
     this.#parts = parts;
     this.#pending = parts.pending();
     this.#handled = parts.cursor.next - 1;
+    parts.cursor.onLoaded = () => this.pump();
   }
 
   get closed(): boolean {
@@ -62,6 +63,11 @@ export class Consumer implements Listener, Consumption {
   /** The newest batch that was handled or skipped. */
   get offset(): number {
     return this.#handled;
+  }
+
+  /** True if its policy can make writers wait. */
+  get blocks(): boolean {
+    return this.#pending.blocks === true;
   }
 
   /** True while writers have to wait for this consumer. */
@@ -82,9 +88,12 @@ export class Consumer implements Listener, Consumption {
   }
 
   reset(): void {
-    this.#pending = this.#parts.pending();
-    this.#live = false;
-    this.#parts.onRoom();
+    // A restore that the handler does not learn of must not take batches from it.
+    if (this.#parts.cursor.isReset) {
+      this.#pending = this.#parts.pending();
+      this.#live = false;
+      this.#parts.onRoom();
+    }
     if (!this.#busy) this.pump();
   }
 
@@ -97,6 +106,7 @@ export class Consumer implements Listener, Consumption {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#parts.cursor.close();
     for (const end of this.#endCallbacks) end();
     this.#parts.onRoom();
   }
@@ -133,7 +143,7 @@ export class Consumer implements Listener, Consumption {
     const { cursor } = this.#parts;
     const item = cursor.take();
     if (item === undefined) {
-      this.#live = true;
+      this.#live = !cursor.isBehind;
       this.#handled = cursor.next - 1;
     }
     return item;

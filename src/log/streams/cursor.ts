@@ -1,7 +1,11 @@
+import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
 import type { BatchFilter } from './change-filter.js';
 import type { Log } from '../log.js';
+import type { Feed } from '../memory/feed.js';
 import { lineageChangedError, startOffset, type Position } from '../position.js';
+import type { StoredBatches } from './stored-batches.js';
+import { StoredReader } from './stored-reader.js';
 
 /** An item between the batches of a stream with `markers: true`. */
 export interface Marker {
@@ -25,13 +29,26 @@ export interface StreamPlan {
   readonly progressEvery: number | undefined;
 }
 
+/** Where a stream finds its batches. */
+export interface StreamSource {
+  readonly log: Log;
+  readonly feed: Feed;
+  /** Undefined if there are no batches but those in memory. */
+  readonly stored: StoredBatches | undefined;
+}
+
 /**
- * Reads the batches of a log from an offset on: first history, then live, without gaps or repetition. Items are read on
- * demand, so history is never buffered. Push and pull streams both use it.
+ * Reads the batches of a log from an offset on: first history, then live, without gaps or repetition. Whenever memory
+ * lacks the next batch, it comes from the stored log. Items are read on demand, so history is never buffered. Push and
+ * pull streams both use it.
  */
 export class Cursor {
+  /** Called when `take` has returned nothing because it had to read the stored log, and can be called again. */
+  onLoaded: (() => void) | undefined;
   readonly #log: Log;
+  readonly #source: StreamSource;
   readonly #plan: StreamPlan;
+  #reader: StoredReader | undefined;
   #next: number;
   #skipped = 0;
   #caughtUp: boolean;
@@ -39,10 +56,13 @@ export class Cursor {
   #epoch: number;
   #discontinuities: number;
 
-  constructor(log: Log, plan: StreamPlan) {
+  constructor(source: StreamSource, plan: StreamPlan) {
+    const { log, stored } = source;
+    const floor = Math.min(log.floor, stored?.floor ?? Infinity);
     this.#log = log;
+    this.#source = source;
     this.#plan = plan;
-    this.#next = plan.from === undefined ? log.head + 1 : startOffset(log, plan.from);
+    this.#next = plan.from === undefined ? log.head + 1 : startOffset(log, plan.from, floor);
     this.#caughtUp = plan.progressEvery === undefined;
     this.#lineage = log.lineage;
     this.#epoch = log.epoch;
@@ -54,11 +74,26 @@ export class Cursor {
     return this.#next;
   }
 
+  /** True while the next batch is not in memory. */
+  get isBehind(): boolean {
+    return this.#next < this.#log.floor;
+  }
+
+  /** False from a restore to other content until `take` has reported it: `next` is then an offset of the old log. */
+  get isInCurrentLog(): boolean {
+    return this.#discontinuities === this.#log.discontinuities;
+  }
+
+  /** True if `take` is about to report a restore, by a marker or an error. */
+  get isReset(): boolean {
+    return this.#plan.progressEvery === undefined ? !this.isInCurrentLog : this.#epoch !== this.#log.epoch;
+  }
+
   /**
-   * The next item up to an offset, or undefined.
+   * The next item up to an offset; undefined if there is none, or if it is being read from the stored log.
    *
    * @throws `OffsetCompacted` if retention has removed the next batch; `LineageChanged` if the store was restored to
-   *   other content, and the stream has no markers to report it
+   *   other content, and the stream has no markers to report it; `StoreClosed` if only the closed log has the batch
    */
   take(upTo = this.#log.head): AnyBatch | Marker | undefined {
     const { narrow, progressEvery } = this.#plan;
@@ -67,7 +102,10 @@ export class Cursor {
       if (reset !== undefined) return reset;
     }
     while (this.#next <= upTo) {
-      const batch = narrow(this.#log.at(this.#next++));
+      const whole = this.#read();
+      if (whole === undefined) return undefined;
+      this.#next++;
+      const batch = narrow(whole);
       if (batch !== undefined) {
         this.#skipped = 0;
         return batch;
@@ -82,11 +120,27 @@ export class Cursor {
     return { marker: 'caughtUp', offset: this.#next - 1 };
   }
 
+  /** Closes the files that it reads. */
+  close(): void {
+    this.#reader?.close();
+    this.#reader = undefined;
+  }
+
+  #read(): AnyBatch | undefined {
+    const { log, feed, stored } = this.#source;
+    if (this.#reader?.isOver === true) this.close();
+    if (stored === undefined || !this.isBehind) return log.at(this.#next);
+    if (feed.closed) throw closedError(this.#next);
+    this.#reader ??= new StoredReader({ log, feed, stored }, this.#next, () => this.onLoaded?.());
+    return this.#reader.take();
+  }
+
   #handleReset(): Marker | undefined {
+    this.close();
     const { head, lineage } = this.#log;
     this.#epoch = this.#log.epoch;
     const previous = this.#lineage;
-    const isDiscontinuous = this.#discontinuities !== this.#log.discontinuities;
+    const isDiscontinuous = !this.isInCurrentLog;
     [this.#lineage, this.#discontinuities] = [lineage, this.#log.discontinuities];
     // A stream without markers cannot report a gap, so it fails. If the log only skipped ahead, the next read throws
     // `OffsetCompacted` for the missing batches.
@@ -99,4 +153,9 @@ export class Cursor {
     this.#caughtUp = true;
     return { marker: 'reset', offset: head, lineage };
   }
+}
+
+function closedError(offset: number): MemoirError {
+  const message = `the store closed before the stream had read batch ${offset}: open it, and resume there`;
+  return new MemoirError('StoreClosed', message, { offset });
 }

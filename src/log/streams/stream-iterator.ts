@@ -2,6 +2,20 @@ import type { AnyBatch } from '../batch.js';
 import type { Cursor, Marker } from './cursor.js';
 import type { Feed } from '../memory/feed.js';
 
+/** Keeps the position of a follower outside of its iterator. */
+export interface PositionTracker {
+  /** True if the position can no longer be kept, so that the iteration ends. */
+  readonly isClosed: boolean;
+  /** Called when the iterator is created, with the batch before its first one. */
+  begin(offset: number): void;
+  /** Called when the follower has finished or skipped all batches up to an offset of the current log. */
+  advance(offset: number): void;
+  /** Returns what the follower gets in place of an error. */
+  explain(error: unknown): unknown;
+  /** Called once, when the iteration has ended or was abandoned. */
+  end(): void;
+}
+
 /**
  * A stream as an async iterator. It reads only on demand, and listens to the log only while a caller waits. After the
  * store has closed, it returns the remaining items and ends.
@@ -10,17 +24,19 @@ export class StreamIterator implements AsyncIterableIterator<AnyBatch | Marker> 
   readonly #cursor: Cursor;
   readonly #feed: Feed;
   readonly #onEnd: () => void;
-  /** Resolve the pending calls of `next`. */
-  readonly #wakes = new Set<() => void>();
+  readonly #tracker: PositionTracker | undefined;
+  /** Continues the call of `next` that waits. */
+  #wake: (() => void) | undefined;
   /** The previous call of `next`. */
   #last: Promise<void> = Promise.resolve();
   #ended = false;
 
   /** @param onEnd called when the iteration ends */
-  constructor(cursor: Cursor, feed: Feed, onEnd: () => void) {
+  constructor(cursor: Cursor, feed: Feed, onEnd: () => void, tracker: PositionTracker | undefined) {
     this.#cursor = cursor;
     this.#feed = feed;
     this.#onEnd = onEnd;
+    this.#tracker = tracker;
   }
 
   [Symbol.asyncIterator](): this {
@@ -29,6 +45,8 @@ export class StreamIterator implements AsyncIterableIterator<AnyBatch | Marker> 
 
   /** Calls are answered in order, like those of an async generator. */
   async next(): Promise<IteratorResult<AnyBatch | Marker, undefined>> {
+    // At once, so that it counts if the store is closed in the same turn.
+    if (!this.#ended) this.#confirm();
     const turn = this.#last.then(() => this.#pull());
     this.#last = turn.then(
       () => undefined,
@@ -38,13 +56,13 @@ export class StreamIterator implements AsyncIterableIterator<AnyBatch | Marker> 
   }
 
   async #pull(): Promise<IteratorResult<AnyBatch | Marker, undefined>> {
-    while (!this.#ended) {
+    while (!this.#ended && this.#tracker?.isClosed !== true) {
       const item = this.#take();
       if (item !== undefined) return { done: false, value: item };
-      if (this.#feed.closed) this.#end();
-      else await this.#nextChange();
+      if (this.#feed.closed) break;
+      await this.#nextChange();
     }
-    return { done: true, value: undefined };
+    return this.return();
   }
 
   // oxlint-disable-next-line typescript/require-await -- the protocol of async iterators
@@ -55,29 +73,39 @@ export class StreamIterator implements AsyncIterableIterator<AnyBatch | Marker> 
 
   #take(): AnyBatch | Marker | undefined {
     try {
-      return this.#cursor.take();
+      const item = this.#cursor.take();
+      if (item === undefined) this.#confirm();
+      else if (!('marker' in item)) this.#confirm(item.offset - 1);
+      return item;
     } catch (error) {
       this.#end();
-      throw error;
+      throw this.#tracker === undefined ? error : this.#tracker.explain(error);
     }
+  }
+
+  /** An item counts as finished when the caller asks for the next one. */
+  #confirm(offset = this.#cursor.next - 1): void {
+    // The filter of the stream may have ended it.
+    if (this.#tracker !== undefined && !this.#ended && this.#cursor.isInCurrentLog) this.#tracker.advance(offset);
   }
 
   #end(): void {
     if (!this.#ended) this.#onEnd();
     this.#ended = true;
-    for (const wake of [...this.#wakes]) wake();
+    this.#wake?.();
   }
 
   /** Resolves when there may be a new item, or the store has closed. */
   async #nextChange(): Promise<void> {
     await new Promise<void>((resolve) => {
       const wake = (): void => {
-        this.#wakes.delete(wake);
+        // Otherwise the cursor would prevent the collection of an abandoned iterator.
+        this.#wake = this.#cursor.onLoaded = undefined;
         remove();
         resolve();
       };
       const remove = this.#feed.add({ deliver: wake, end: wake, reset: wake });
-      this.#wakes.add(wake);
+      this.#wake = this.#cursor.onLoaded = wake;
     });
   }
 }

@@ -1,24 +1,27 @@
 import type { Observable } from 'rxjs';
 
 import type { AnyBatch } from '../batch.js';
-import { Cursor, type Marker, type StreamPlan } from './cursor.js';
-import type { Feed, Listener } from '../memory/feed.js';
+import { Cursor, type Marker, type StreamPlan, type StreamSource } from './cursor.js';
+import type { Listener } from '../memory/feed.js';
 import { GuardedObservable } from './guarded-observable.js';
 import type { OnError } from './guarded-subscriber.js';
 import type { SafeSink } from './safe-sink.js';
-import type { Log } from '../log.js';
 
-/** A stream as an Observable: a subscriber receives the history at once, and then each new batch. */
+/**
+ * A stream as an Observable: a subscriber receives the history, and then each new batch. History that is in memory
+ * arrives at once, and history from the stored log as it is read.
+ */
 export function observeStream(
-  log: Log,
-  feed: Feed,
+  source: StreamSource,
   plan: StreamPlan,
   { register, onError }: { readonly register: (cursor: Cursor) => () => void; readonly onError: OnError },
 ): Observable<AnyBatch | Marker> {
   return new GuardedObservable<AnyBatch | Marker>(onError, (sink) => {
-    const cursor = new Cursor(log, plan);
+    const { feed } = source;
+    const cursor = new Cursor(source, plan);
     const listener = new ObservableListener(cursor, sink);
-    const removes = [feed.add(listener), register(cursor)];
+    const removes = [feed.add(listener), register(cursor), () => cursor.close()];
+    cursor.onLoaded = () => listener.pump();
     listener.pump();
     // The store closed before the subscription: the subscriber receives the history and completes.
     if (feed.closed) listener.end();

@@ -1,19 +1,21 @@
 import type { Observable } from 'rxjs';
 
-import { onAbort, type Abort } from '../../platform/abort.js';
+import type { Abort } from '../../platform/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
 import { compileFilter, type AnyFilter, type KnownNames } from './change-filter.js';
-import type { Marker, StreamPlan } from './cursor.js';
+import type { Marker, StreamPlan, StreamSource } from './cursor.js';
 import { Consumer, type AnyHandler, type Consumption } from './consumer.js';
 import { Cursor } from './cursor.js';
-import { StreamIterator } from './stream-iterator.js';
+import { OffsetWaiters } from './offset-waiters.js';
+import type { StoredBatches } from './stored-batches.js';
+import { StreamIterator, type PositionTracker } from './stream-iterator.js';
 import { observeStream } from './stream-observable.js';
 import type { Feed } from '../memory/feed.js';
 import type { OnError } from './guarded-subscriber.js';
 import type { Log } from '../log.js';
 import { createPending, type PendingBatches } from './backpressure.js';
-import { lineageChangedError, offsetOf, type Position } from '../position.js';
+import { offsetOf, type Position } from '../position.js';
 import type { Subscribers } from './subscribers.js';
 
 /**
@@ -54,6 +56,8 @@ export interface AnyConsumeOptions extends AnyStreamOptions {
 
 /** The streams of a store's log: Observables, async iterators and consumers. */
 export class Streams {
+  /** Where streams read the batches that are no longer in memory; undefined if there is no such place. */
+  stored: StoredBatches | undefined;
   readonly #log: Log;
   readonly #feed: Feed;
   readonly #pin: PinCursor;
@@ -61,7 +65,9 @@ export class Streams {
   readonly #subscribers: Subscribers;
   readonly #watch: OnCollected;
   readonly #onError: OnError;
-  readonly #consumers = new Set<Consumer>();
+  readonly #waiters: OffsetWaiters;
+  /** The consumers that can make writers wait. */
+  readonly #blocking = new Set<Consumer>();
   /** Resolve the writers that wait for a consumer. */
   readonly #pendingWriters: (() => void)[] = [];
   #open = true;
@@ -74,26 +80,27 @@ export class Streams {
     this.#subscribers = subscribers;
     this.#watch = watch;
     this.#onError = onError;
+    this.#waiters = new OffsetWaiters(log, feed);
   }
 
   changes(options: AnyStreamOptions): Observable<AnyBatch | Marker> {
     const plan = this.#plan(options);
     const { label = 'changes()' } = options;
     const register = (cursor: Cursor) => this.#subscribers.add('changes', label, () => cursor.next - 1);
-    return observeStream(this.#log, this.#feed, plan, { register, onError: this.#onError });
+    return observeStream(this.#source, plan, { register, onError: this.#onError });
   }
 
-  follow(options: AnyStreamOptions): AsyncIterableIterator<AnyBatch | Marker> {
-    const cursor = new Cursor(this.#log, this.#plan(options));
+  follow(options: AnyStreamOptions, tracker?: PositionTracker): AsyncIterableIterator<AnyBatch | Marker> {
+    const cursor = new Cursor(this.#source, this.#plan(options));
     const { hold = false, label = 'follow()' } = options;
-    const next = (): number => cursor.next;
-    const release = hold ? this.#pin(label, next) : () => undefined;
-    const remove = this.#subscribers.add('follow', label, () => cursor.next - 1);
+    const ends = [() => cursor.close(), this.#subscribers.add('follow', label, () => cursor.next - 1)];
+    if (hold) ends.push(this.#pin(label, () => cursor.next));
+    if (tracker !== undefined) ends.push(() => tracker.end());
+    tracker?.begin(cursor.next - 1);
     const stop = (): void => {
-      release();
-      remove();
+      for (const end of ends.splice(0)) end();
     };
-    const follower = new StreamIterator(cursor, this.#feed, stop);
+    const follower = new StreamIterator(cursor, this.#feed, stop, tracker);
     // An iterator that is abandoned without ending must not stay listed, nor hold history for ever.
     this.#watch(follower, stop);
     return follower;
@@ -106,21 +113,22 @@ export class Streams {
     const { policy, label = 'consume()', ...rest } = options;
     const pending = (): PendingBatches => createPending(policy, mayBlock);
     const onRoom = (): void => {
+      if (this.#pendingWriters.length === 0 || this.isFull) return;
       for (const wake of this.#pendingWriters.splice(0)) wake();
     };
-    const cursor = new Cursor(this.#log, this.#plan(rest));
+    const cursor = new Cursor(this.#source, this.#plan(rest));
     const consumer = new Consumer({ cursor, pending, handler, onError: this.#onError, onRoom });
     consumer.onEnd(this.#feed.add(consumer));
     consumer.onEnd(this.#subscribers.add('consume', label, () => consumer.offset));
-    consumer.onEnd(() => this.#consumers.delete(consumer));
-    this.#consumers.add(consumer);
+    consumer.onEnd(() => this.#blocking.delete(consumer));
+    if (consumer.blocks) this.#blocking.add(consumer);
     consumer.pump();
     return consumer;
   }
 
   /** True while a consumer with the policy `block` makes writers wait. */
   get isFull(): boolean {
-    for (const consumer of this.#consumers) if (consumer.isFull) return true;
+    for (const consumer of this.#blocking) if (consumer.isFull) return true;
     return false;
   }
 
@@ -130,31 +138,11 @@ export class Streams {
   }
 
   async waitFor(position: number | Position, signal: Abort | undefined): Promise<void> {
-    const { lineage } = this.#log;
     const offset = offsetOf(this.#log, position);
-    if (this.#feed.delivered >= offset) return;
+    // Also during the delivery of that batch, which is over before the caller continues.
+    if (this.#log.head >= offset) return;
     this.checkOpen();
-    if (signal?.aborted === true) throw aborted(offset);
-    await new Promise<void>((resolve, reject) => {
-      const settle = (act: () => void): void => {
-        remove();
-        stopListening();
-        act();
-      };
-      const remove = this.#feed.add({
-        deliver: (batch) => {
-          if (batch.offset >= offset) settle(resolve);
-        },
-        reset: () => {
-          // The offset belongs to the old log, and may never be reached or mean another batch in the new one.
-          if (this.#log.lineage !== lineage) settle(() => reject(lineageChangedError(this.#log, lineage)));
-          else if (this.#log.head >= offset) settle(resolve);
-        },
-        end: () =>
-          settle(() => reject(new MemoirError('StoreClosed', `the store closed before offset ${offset}`, { offset }))),
-      });
-      const stopListening = onAbort(signal, () => settle(() => reject(aborted(offset))));
-    });
+    await this.#waiters.wait(offset, signal);
   }
 
   /** Refuses new streams; existing ones continue. */
@@ -173,6 +161,10 @@ export class Streams {
     if (!this.#open) throw new MemoirError('StoreClosed', 'the store is closed; it can only be read');
   }
 
+  get #source(): StreamSource {
+    return { log: this.#log, feed: this.#feed, stored: this.stored };
+  }
+
   #plan(options: AnyStreamOptions): StreamPlan {
     this.checkOpen();
     checkOptions('a stream', options, OPTIONS);
@@ -187,8 +179,4 @@ export class Streams {
       progressEvery: markers === true ? progressEvery : undefined,
     };
   }
-}
-
-function aborted(offset: number): MemoirError {
-  return new MemoirError('WaitAborted', `the wait for offset ${offset} was aborted`, { offset });
 }

@@ -71,6 +71,8 @@ export class Retention {
   #oldestRetained: number;
   /** Called when history remains to be removed. */
   onMaintenanceNeeded: () => void = () => undefined;
+  /** Called before history is removed, so that pins with a limit of their own can be released. */
+  onTrim: (() => void) | undefined;
 
   constructor(engine: Engine, log: Log, options: RetentionOptions) {
     this.#engine = engine;
@@ -95,6 +97,11 @@ export class Retention {
   /** The oldest offset whose state the engine has. Older states are rebuilt from batches. */
   get oldestInMemory(): number {
     return Math.max(this.#oldestInMemory, this.#erasedBefore);
+  }
+
+  /** The oldest batch that a holding follower has yet to read, in memory or from the stored log; Infinity if none. */
+  get oldestUnread(): number {
+    return (this.#pins.oldestFollower?.offset ?? Infinity) + 1;
   }
 
   /** True if the engine applied every batch since the first one, and the log still has them all. */
@@ -170,7 +177,7 @@ export class Retention {
   pinTransaction(offset: number, label: string): TransactionPin {
     const pin = this.#transactions.addView(offset, label);
     return {
-      bytes: () => this.#pinnedBytesFrom(offset),
+      bytes: () => this.pinnedBytesFrom(offset),
       release: () => {
         if (this.#transactions.removeView(pin)) this.#requestMaintenance();
       },
@@ -186,6 +193,7 @@ export class Retention {
   /** Removes some of the history that is neither retained nor pinned. Call when listeners have received all batches. */
   trim(): void {
     this.#oldestRetained = Math.max(this.#oldestRetained, this.#retainedByOptions());
+    this.onTrim?.();
     this.#removeSlice();
     this.#requestMaintenance();
   }
@@ -235,22 +243,23 @@ export class Retention {
 
   /** The approximate size of the batches that are kept only for views and followers. */
   get pinnedBytes(): number {
-    return this.#pinnedBytesFrom(this.#pins.oldest?.offset ?? Infinity);
+    return this.pinnedBytesFrom(this.#pins.oldest?.offset ?? Infinity);
   }
 
-  #pinnedBytesFrom(offset: number): number {
+  /** The approximate size of the batches that are kept only for readers as old as one at this offset. */
+  pinnedBytesFrom(offset: number): number {
     const end = this.#oldestRetained - 1;
     return this.versions.bytesBetween(Math.max(this.versions.base, Math.min(offset, end)), end);
   }
 
   /** The readers that prevent history from being removed, oldest first. */
   holders(): readonly Holder[] {
-    const bytesFrom = (offset: number): number => this.#pinnedBytesFrom(offset);
+    const bytesFrom = (offset: number): number => this.pinnedBytesFrom(offset);
     return oldestFirst([...this.#pins.holders(bytesFrom), ...this.#transactions.holders(bytesFrom)]);
   }
 
   pinStats(): readonly PinStats[] {
-    const bytesFrom = (offset: number): number => this.#pinnedBytesFrom(offset);
+    const bytesFrom = (offset: number): number => this.pinnedBytesFrom(offset);
     return oldestFirst([...this.#pins.stats(bytesFrom), ...this.#transactions.stats(bytesFrom)]);
   }
 

@@ -1,67 +1,71 @@
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
-import { platform } from '../../platform/platform.js';
 import type { AnyBatch } from '../../log/batch.js';
-import type { ConsumerPosition, PositionStore } from '../../log/byte-log.js';
-import type { Listener } from '../../log/memory/feed.js';
+import type { ConsumerPosition, PositionStore, ReadableLog } from '../../log/byte-log.js';
 import type { Marker } from '../../log/streams/cursor.js';
-import { lineageChangedError } from '../../log/position.js';
+import type { PositionTracker } from '../../log/streams/stream-iterator.js';
 import type { AnyStreamOptions } from '../../log/streams/streams.js';
-import type { Retention } from '../../projections/history/retention.js';
 import type { StoreParts } from '../store-parts.js';
 import { limitOrDefault } from '../store-options.js';
-
-/** Time between two writes of the positions, in ms. */
-const SAVE_MS = 1000;
+import { NamedConsumer, type HoldLimit } from './named-consumer.js';
+import { PositionSaver } from './position-saver.js';
 
 export interface NamedFollowOptions extends AnyStreamOptions {
   readonly name?: unknown;
   readonly holdLimit?: { readonly bytes?: unknown; readonly ageMs?: unknown };
 }
 
-interface Consumer {
-  position: ConsumerPosition;
-  /** Lets retention remove the batches that it has not read. */
-  release: () => void;
-  isFollowing: boolean;
-}
-
-/**
- * Followers whose positions are stored with the log. Retention keeps the batches that they have not read, also while no
- * process follows, until a limit of bytes or age.
- */
-export class NamedConsumers implements Listener {
+/** Followers whose positions are stored with the log. Passes the events of the store to each, and saves the changes. */
+export class NamedConsumers {
   readonly #storage: PositionStore;
-  readonly #consumers = new Map<string, Consumer>();
+  readonly #loaded: readonly ConsumerPosition[];
+  readonly #consumers = new Map<string, NamedConsumer>();
   #parts: StoreParts | undefined;
-  #saving: Promise<void> | undefined;
-  readonly #closing = new AbortController();
+  /** Undefined until the store is open, and once it is being closed: then nothing is written. */
+  #saver: PositionSaver | undefined;
+  #closed: Promise<void> | undefined;
 
-  private constructor(storage: PositionStore, positions: readonly ConsumerPosition[]) {
+  private constructor(storage: PositionStore, loaded: readonly ConsumerPosition[]) {
     this.#storage = storage;
-    for (const position of positions)
-      this.#consumers.set(position.name, { position, release: () => undefined, isFollowing: false });
+    this.#loaded = loaded;
   }
 
-  static async load(storage: PositionStore): Promise<NamedConsumers> {
-    return new NamedConsumers(storage, await storage.load());
+  static async load(storage: PositionStore, { lineage, head }: ReadableLog): Promise<NamedConsumers> {
+    const checked = (position: ConsumerPosition): ConsumerPosition =>
+      position.lineage === lineage && position.offset <= head ? position : { ...position, status: 'invalid' };
+    return new NamedConsumers(storage, (await storage.load()).map(checked));
   }
 
-  /** The oldest batch that a consumer has yet to read; Infinity if there is none. */
-  nextOffset(lineage: string): number {
-    const positions = [...this.#consumers.values()].map(({ position }) => position);
-    return Math.min(...positions.filter((one) => one.lineage === lineage).map(({ offset }) => offset + 1));
+  /** The oldest batch that recovery has to load for a consumer; Infinity if there is none. */
+  get oldestHeld(): number {
+    const held = this.#loaded.filter(({ status = 'held' }) => status === 'held');
+    return held.reduce((oldest, { offset }) => Math.min(oldest, offset + 1), Infinity);
   }
 
   /** Call before batches are recovered, so that retention keeps those that are needed. */
-  pin(retention: Retention): void {
-    for (const consumer of this.#consumers.values()) this.#pin(consumer, retention);
+  attach(parts: StoreParts): void {
+    this.#parts = parts;
+    for (const position of this.#loaded) this.#consumers.set(position.name, new NamedConsumer(parts, position));
+    // At once, since a synchronous store does not return to the event loop between transactions.
+    parts.retention.onTrim = () => {
+      for (const consumer of this.#consumers.values()) if (consumer.applyLimits()) this.#saver?.saveLater();
+    };
   }
 
-  /** Call once the store is recovered. */
-  start(parts: StoreParts): void {
-    this.#parts = parts;
-    parts.feed.add(this);
-    this.#applyLimits();
+  /** Call once the store is open. */
+  start(): void {
+    const { log, feed, settings } = this.#parts!;
+    const positions = (): ConsumerPosition[] => [...this.#consumers.values()].map((one) => one.storedPosition);
+    this.#saver = new PositionSaver(this.#storage, positions, settings.onError);
+    // The log may grow beyond a position that it has lost, which would then look valid.
+    if (this.#loaded.some(({ status, lineage }) => status === 'invalid' && lineage === log.lineage))
+      this.#saver.saveSoon();
+    let { discontinuities } = log;
+    const reset = (): void => {
+      for (const consumer of this.#consumers.values()) consumer.restore(log.discontinuities !== discontinuities);
+      ({ discontinuities } = log);
+      if (this.#consumers.size > 0) this.#saver?.saveSoon();
+    };
+    feed.add({ deliver: () => undefined, end: () => undefined, reset });
   }
 
   list(): readonly ConsumerPosition[] {
@@ -69,120 +73,66 @@ export class NamedConsumers implements Listener {
   }
 
   async remove(name: string): Promise<void> {
+    this.#parts!.streams.checkOpen();
     const consumer = this.#consumers.get(name);
     if (consumer === undefined) throw new MemoirError('OptionInvalid', `there is no consumer ${show(name)}`);
-    if (consumer.isFollowing)
-      throw new MemoirError('OptionInvalid', `the consumer ${show(name)} is following: end its iteration first`);
-    consumer.release();
+    consumer.remove();
     this.#consumers.delete(name);
-    await this.#save();
+    await this.#saver?.save();
   }
 
   follow({ name, holdLimit = {}, ...options }: NamedFollowOptions): AsyncIterableIterator<AnyBatch | Marker> {
-    const { log, streams, retention, settings } = this.#parts!;
+    const { streams, settings } = this.#parts!;
+    streams.checkOpen();
     if (typeof name !== 'string' || name === '')
       throw new MemoirError('OptionInvalid', `name must be a string that is not empty, got ${show(name)}`);
     if (options.hold !== true) throw new MemoirError('OptionInvalid', 'name needs { hold: true }');
     checkOptions('holdLimit', holdLimit, ['bytes', 'ageMs']);
-    const maxBytes = limitOrDefault('holdLimit.bytes', holdLimit.bytes, settings.pinnedBytesMax / 2);
-    const maxAgeMs = limitOrDefault('holdLimit.ageMs', holdLimit.ageMs, Infinity);
+    const tracker = this.#tracker(name, {
+      maxBytes: limitOrDefault('holdLimit.bytes', holdLimit.bytes, settings.pinnedBytesMax / 2),
+      maxAgeMs: limitOrDefault('holdLimit.ageMs', holdLimit.ageMs, Infinity),
+    });
+    // The consumer holds the batches, also while no iterator does.
+    const plan = { ...options, label: name, hold: false };
     const known = this.#consumers.get(name);
-    if (known?.isFollowing === true)
-      throw new MemoirError('OptionInvalid', `the consumer ${show(name)} is following already`);
-    const from = known === undefined ? (options.from ?? log.head + 1) : next(known.position);
-    const plan = { ...options, from, label: name, hold: false };
-    // Markers tell how far a filter has skipped.
-    const items = streams.follow(options.markers === true ? plan : { ...plan, markers: true });
-    const offset = (typeof from === 'number' ? from : from.offset) - 1;
-    const position = { name, lineage: log.lineage, offset, maxBytes, maxAgeMs };
-    const consumer: Consumer = known ?? { position, release: () => undefined, isFollowing: true };
-    Object.assign(consumer, { position, isFollowing: true });
-    if (known === undefined) this.#pin(consumer, retention);
-    this.#consumers.set(name, consumer);
-    this.#saveLater();
-    return this.#items(consumer, items, options.markers === true);
-  }
-
-  /** A batch counts as read when the caller asks for the next one. */
-  async *#items(
-    consumer: Consumer,
-    items: AsyncIterableIterator<AnyBatch | Marker>,
-    hasMarkers: boolean,
-  ): AsyncGenerator<AnyBatch | Marker, undefined> {
-    const { log } = this.#parts!;
+    if (known === undefined) return streams.follow(plan, tracker);
     try {
-      for await (const item of items) {
-        const isReset = 'marker' in item && item.marker === 'reset';
-        if (isReset && !hasMarkers) throw lineageChangedError(log, consumer.position.lineage);
-        if (!('marker' in item) || hasMarkers) yield item;
-        consumer.position = { ...consumer.position, lineage: log.lineage, offset: item.offset };
-        this.#saveLater();
-      }
-      return undefined;
-    } finally {
-      consumer.isFollowing = false;
+      return streams.follow({ ...plan, from: known.nextOffset() }, tracker);
+    } catch (error) {
+      throw known.explain(error);
     }
   }
 
-  /** Checks the limits once retention has seen the new batches, and before another transaction can. */
-  deliver(): void {
-    if (this.#consumers.size > 0) void Promise.resolve().then(() => this.#applyLimits());
-  }
-
-  /** Releases the batches of consumers that are over their limit, so that they never make writes fail. */
-  #applyLimits(): void {
-    const { log, retention } = this.#parts!;
-    const { times } = retention;
-    const bytes = new Map(retention.holders().map((holder) => [holder.label, holder.bytes]));
-    for (const consumer of this.#consumers.values()) {
-      const { name, offset, maxBytes, maxAgeMs } = consumer.position;
-      const oldest = Math.max(offset + 1, log.floor);
-      const ageMs = oldest <= log.head ? times.newest - times.of(oldest) : 0;
-      if ((bytes.get(pinLabel(name)) ?? 0) <= maxBytes && ageMs <= maxAgeMs) continue;
-      consumer.release();
-      consumer.release = () => undefined;
-    }
-  }
-
-  /** Positions of the old history stay: following from them throws `LineageChanged`. */
-  reset(): void {
-    for (const consumer of this.#consumers.values()) consumer.release();
-  }
-
-  end(): void {
-    this.#closing.abort();
-  }
-
-  /** Writes the positions for the last time. */
+  /** Ends the iterations, and writes the positions for the last time. */
   async close(): Promise<void> {
-    this.#closing.abort();
-    await this.#saving;
-    if (this.#consumers.size > 0) await this.#save();
+    this.#closed ??= this.#saver?.close();
+    this.#saver = undefined;
+    await this.#closed;
   }
 
-  #pin(consumer: Consumer, retention: Retention): void {
-    const { name } = consumer.position;
-    consumer.release = retention.pinBatches(pinLabel(name), () => consumer.position.offset + 1);
+  /** Connects an iterator with the consumer of a name, which is created if it is new. */
+  #tracker(name: string, limit: HoldLimit): PositionTracker {
+    const parts = this.#parts!;
+    const isClosed = (): boolean => this.#saver === undefined;
+    let consumer: NamedConsumer;
+    return {
+      get isClosed(): boolean {
+        return isClosed();
+      },
+      begin: (offset) => {
+        const { lineage } = parts.log;
+        consumer = this.#consumers.get(name) ?? new NamedConsumer(parts, { name, lineage, offset, ...limit });
+        consumer.begin(limit);
+        // Without `from`, a new consumer that a crash has lost would skip the batches up to the restart.
+        if (this.#consumers.has(name)) this.#saver?.saveLater();
+        else this.#saver?.saveSoon();
+        this.#consumers.set(name, consumer);
+      },
+      advance: (offset) => {
+        if (this.#saver !== undefined && consumer.advance(offset)) this.#saver.saveLater();
+      },
+      explain: (error) => consumer.explain(error),
+      end: () => consumer.end(),
+    };
   }
-
-  #saveLater(): void {
-    if (this.#saving !== undefined || this.#closing.signal.aborted) return;
-    this.#saving = platform
-      .wait(SAVE_MS, this.#closing.signal)
-      .then(async () => this.#save())
-      .catch((error: unknown) => this.#parts!.settings.onError(error))
-      .finally(() => (this.#saving = undefined));
-  }
-
-  async #save(): Promise<void> {
-    await this.#storage.save(this.list());
-  }
-}
-
-function pinLabel(name: string): string {
-  return `the consumer ${name}`;
-}
-
-function next({ lineage, offset }: ConsumerPosition): { readonly lineage: string; readonly offset: number } {
-  return { lineage, offset: offset + 1 };
 }

@@ -96,7 +96,7 @@ export async function recoverStore({
     },
   };
   const empty = (): Engine => new Engine(definitions, filterRows);
-  const needed = consumers?.nextOffset(durableLog.lineage) ?? Infinity;
+  const needed = consumers?.oldestHeld ?? Infinity;
   const first = hasHistory ? firstRetained(settings, durableLog) : durableLog.head + 1;
   const firstKept = Math.min(first, Math.max(needed, durableLog.floor));
   const known = needsDecoded(settings) ? [] : await readBeforeSnapshot(durableLog, firstKept);
@@ -124,7 +124,7 @@ export async function recoverStore({
     createCommitter: (feed, retention, written) => createCommitter({ log, metadata, feed, retention, written }),
   });
   const { retention } = parts;
-  consumers?.pin(retention);
+  consumers?.attach(parts);
   await replay(parts, batches, snapshotHead, head);
   schemas.checkOwner(settings.upgrades);
   markChangedProjections(parts, schemas.newest(head > snapshotHead), today);

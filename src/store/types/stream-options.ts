@@ -34,12 +34,13 @@ export interface FollowOptions {
   /**
    * Stores the position of the reader with the log, so that it continues after a restart where it stopped. Needs `hold`
    * and a durable store; `from` is used only the first time. A batch counts as read when the next one is asked for, so
-   * the last one may come again.
+   * the last one may come again. The iteration ends when the store is closed, even if batches remain.
    */
   readonly name?: string;
   /**
-   * Releases the batches that a named reader has not read once they take more memory or are older than this; it then
-   * gets `OffsetCompacted`. Default: half of `pinnedBytesMax`, and any age.
+   * Releases the batches that a named reader has not read once they take more memory or are older than this. It then
+   * reads them from the stored log, and gets `OffsetCompacted` if that has removed them. Default: half of
+   * `pinnedBytesMax`, and any age.
    */
   readonly holdLimit?: { readonly bytes?: number; readonly ageMs?: number };
 }

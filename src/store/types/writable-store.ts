@@ -256,7 +256,7 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents> ext
   saveSnapshot(): Promise<number>;
   /** The named followers whose positions are stored with the log. */
   consumers(): readonly ConsumerPosition[];
-  /** Forgets a named follower, so that its batches can be removed. @throws (rejects) `OptionInvalid` */
+  /** Forgets a named follower, so that its batches can be removed. @throws (rejects) `OptionInvalid`, `StoreClosed` */
   removeConsumer(name: string): Promise<void>;
   /**
    * Adds an index to a table while the store is in use. It is built in time slices, and includes rows written in the

@@ -149,6 +149,11 @@ export class DurableWriter implements StoreWriter {
     return decodeBatches(logReadOptions(settings, durableLog, today, metadata), durableLog.read(1, last));
   }
 
+  /** Resolves when the snapshots, restores and erasures that have begun are over. */
+  async whenLogIsIdle(): Promise<void> {
+    await this.#logWork.whenIdle();
+  }
+
   async saveSnapshot(): Promise<number> {
     this.#parts.streams.checkOpen();
     return this.#logWork.run(() => this.#save());
@@ -205,7 +210,7 @@ export class DurableWriter implements StoreWriter {
     if (!this.#compacts) return snapshot.offset;
     // Batches go only when enough snapshots have them: with fewer, the log itself is the fallback.
     const oldest = (await shelf.list())[SNAPSHOTS_KEPT - 1] ?? 0;
-    await this.#durableLog.compact(Math.min(this.#parts.log.floor, oldest + 1));
+    await this.#durableLog.compact(Math.min(this.#parts.log.floor, this.#parts.retention.oldestUnread, oldest + 1));
     return snapshot.offset;
   }
 

@@ -1,32 +1,27 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync } from 'node:fs';
 
-import * as t from 'io-ts';
-import { createStore, openStore, table, type OpenOptions } from 'memoir';
+import { createStore, openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 
-const tables = { tasks: table(t.strict({ id: t.Int, text: t.string }), { primaryKey: 'id' }) };
+import {
+  compactFiles,
+  insert,
+  offsets,
+  tables,
+  take,
+  taskFolder,
+  type TaskStore,
+} from '../../../support/task-folder.js';
 
-let dir: string;
-beforeEach(() => {
-  dir = mkdtempSync(`${tmpdir()}/memoir-consumers-`);
-});
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
-
-const open = async (options: Partial<OpenOptions<typeof tables>> = {}) =>
-  openStore({ tables, log: fileLog({ dir, segmentBytes: 2000 }), keep: { batches: 5 }, ...options });
-type Store = Awaited<ReturnType<typeof open>>;
-const insert = async (store: Store, from: number, to: number) => {
-  const ids = Array.from({ length: to - from + 1 }, (_, i) => from + i);
-  await Promise.all(ids.map((id) => store.transact((tx) => tx.tasks.insert({ id, text: 'x'.repeat(100) }))));
-};
-const read = async (store: Store, count: number, options = {}) => {
-  const offsets: number[] = [];
+const { open, folder, closeLater } = taskFolder();
+const read = async (store: TaskStore, count: number, options = {}) => {
   const items = store.follow({ hold: true, name: 'export', ...options });
-  for (let i = 0; i < count; i++) offsets.push((await items.next()).value!.offset);
-  await items.return!();
-  return offsets;
+  try {
+    return await take(items, count);
+  } finally {
+    await items.return!();
+  }
 };
 
 it('a named consumer continues after a restart where it stopped, even if retention is shorter', async () => {
@@ -62,18 +57,19 @@ it('a named consumer advances past batches that its filter skips', async () => {
   await store.close();
 });
 
-it('a named consumer that exceeds pinnedBytesMax gets an error, and writes continue', async () => {
+it('a named consumer that exceeds its limit of bytes is released, and writes continue', async () => {
   const store = await open({ pinnedBytesMax: 5000 });
   await insert(store, 1, 10);
   await read(store, 1, { from: 6 });
   await insert(store, 11, 200);
   await insert(store, 201, 201);
   expect(store.floor).toBe(197);
+  await compactFiles(store);
   await expect(read(store, 1)).rejects.toMatchObject({ code: 'OffsetCompacted' });
   await store.close();
 });
 
-it('a named consumer that exceeds its age limit gets an error, and writes continue', async () => {
+it('a named consumer that exceeds its age limit is released, and writes continue', async () => {
   let now = 0;
   const store = await open({ clock: () => now });
   await insert(store, 1, 10);
@@ -85,6 +81,8 @@ it('a named consumer that exceeds its age limit gets an error, and writes contin
   await insert(store, 21, 21);
   await insert(store, 22, 22);
   expect(store.floor).toBe(18);
+  await insert(store, 23, 100);
+  await compactFiles(store);
   await expect(read(store, 1)).rejects.toMatchObject({ code: 'OffsetCompacted' });
   await store.close();
 });
@@ -99,4 +97,100 @@ it('a consumer name must be unused, and needs hold and a durable store', async (
   expect(() => createStore({ tables }).follow({ hold: true, name: 'export' })).toThrow(invalid);
   await items.return!();
   await store.close();
+});
+
+it('a named consumer gets no finished batch again after the store was closed under it', async () => {
+  let store = await open();
+  await insert(store, 1, 50);
+  const mailed: number[] = [];
+  for await (const { offset } of store.follow({ hold: true, name: 'export', from: 1 })) {
+    if (offset === 48) await store.close();
+    mailed.push(offset);
+  }
+  expect(mailed).toEqual(offsets(1, 48));
+  store = await open();
+  expect(await read(store, 3)).toEqual([48, 49, 50]);
+});
+
+it('a named consumer never makes writes fail, even on a `sync` store and with a higher limit', async () => {
+  const log = fileLog({ dir: folder(), fsync: 'never' });
+  const store = closeLater(await openStore({ tables, log, sync: true, keep: { batches: 5 }, pinnedBytesMax: 2000 }));
+  await store.follow({ hold: true, name: 'export', holdLimit: { bytes: 1e9 } }).return!();
+  for (const id of offsets(1, 100)) store.transact((tx) => tx.tasks.insert({ id, text: 'x'.repeat(100) }));
+  expect(store.consumers()).toMatchObject([{ offset: 0, status: 'released' }]);
+});
+
+it('a released consumer is held again when it has caught up, and opening does not load its batches', async () => {
+  let store = await open({ pinnedBytesMax: 5000 });
+  await read(store, 0, { from: 0 });
+  await insert(store, 1, 100);
+  await store.close();
+  store = await open({ pinnedBytesMax: 1e9 });
+  expect([store.floor, store.holders()]).toEqual([96, []]);
+
+  const items = store.follow({ hold: true, name: 'export', holdLimit: { bytes: 2500 } });
+  await insert(store, 101, 200);
+  expect(store.consumers()).toMatchObject([{ offset: 0, status: 'released' }]);
+  expect(await take(items, 200)).toEqual(offsets(1, 200));
+  expect(store.consumers()).toMatchObject([{ offset: 199, status: 'held' }]);
+});
+
+it('a waiting consumer whose filter skips every batch stays at the head', async () => {
+  const store = await open();
+  const items = store.follow({ hold: true, name: 'export', kinds: ['delete'] });
+  void items.next();
+  await insert(store, 1, 20);
+  await vi.waitFor(() => expect(store.consumers()).toMatchObject([{ offset: 20, status: 'held' }]));
+});
+
+it('a named consumer with markers continues after a restore, and holds the new history', async () => {
+  const store = await open();
+  await insert(store, 1, 3);
+  const snapshot = await store.snapshot().toBytes();
+  await insert(store, 4, 5);
+  const items = store.follow({ hold: true, name: 'export', from: 5, markers: true });
+  await items.next();
+  await store.restore(snapshot);
+  expect((await items.next()).value).toMatchObject({ marker: 'reset', offset: 3 });
+  expect(store.consumers()).toMatchObject([{ offset: 4, status: 'invalid' }]);
+  const next = items.next();
+  await insert(store, 4, 30);
+  expect((await next).value).toMatchObject({ offset: 4 });
+  expect(store.consumers()).toMatchObject([{ lineage: store.lineage, offset: 3, status: 'held' }]);
+  expect(store.floor).toBe(4);
+});
+
+it('a new name and later progress are saved while the store stays open', async () => {
+  const store = await open();
+  let copies = 0;
+  const positionsAfterCrash = async () => {
+    const dir = folder(`copy-${copies++}`);
+    await (await fileLog({ dir }).open()).close();
+    cpSync(`${folder()}/consumers`, `${dir}/consumers`);
+    return (await open({}, { dir })).consumers();
+  };
+  const items = store.follow({ hold: true, name: 'export' });
+  await expect.poll(positionsAfterCrash).toMatchObject([{ name: 'export', offset: 0 }]);
+  await insert(store, 1, 3);
+  await take(items, 3);
+  await expect.poll(positionsAfterCrash, { interval: 300 }).toMatchObject([{ offset: 2 }]);
+});
+
+it('a closed store leaves the positions to the next one', async () => {
+  const first = await open();
+  await read(first, 0);
+  await first.close();
+  const second = await open();
+  await second.removeConsumer('export');
+  await expect(first.removeConsumer('export')).rejects.toMatchObject({ code: 'StoreClosed' });
+  await first.close();
+  await second.close();
+  expect((await open()).consumers()).toEqual([]);
+});
+
+it('options that are refused leave no consumer behind', async () => {
+  const store = await open();
+  expect(() => store.follow({ hold: true, name: 'export', from: 7 })).toThrow(/does not exist yet/);
+  expect(() => store.follow({ hold: true, name: 'export', holdLimit: { bytes: -1 } })).toThrow(/holdLimit/);
+  expect([store.consumers(), store.holders()]).toEqual([[], []]);
 });

@@ -1,0 +1,150 @@
+import type { ConsumerPosition, ConsumerStatus } from '../../log/byte-log.js';
+import type { Log } from '../../log/log.js';
+import { lineageChangedError } from '../../log/position.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import type { Retention } from '../../projections/history/retention.js';
+
+export type HoldLimit = Pick<ConsumerPosition, 'maxBytes' | 'maxAgeMs'>;
+
+export interface NamedConsumerParts {
+  readonly log: Log;
+  readonly retention: Retention;
+  readonly settings: { readonly pinnedBytesMax: number };
+}
+
+/**
+ * The state machine of one named consumer. It has a status, and in each status an iterator may be following or not:
+ *
+ * | event                            | `held`     | `released`                      | `invalid`               |
+ * | -------------------------------- | ---------- | ------------------------------- | ----------------------- |
+ * | an iterator begins               | `held`     | `held`                          | refused                 |
+ * | it finishes a batch or a marker  | `held`     | `held` if in memory and allowed | `held`, after a `reset` |
+ * | a limit is passed                | `released` | `released`                      | `invalid`               |
+ * | a restore skips unread batches   | `released` | `released`                      | `invalid`               |
+ * | a restore replaces the history   | `invalid`  | `invalid`                       | `invalid`               |
+ *
+ * It pins batches exactly while it is `held`. Where the batches come from, memory or the stored log, is up to the
+ * cursor of the iterator.
+ */
+export class NamedConsumer {
+  readonly #parts: NamedConsumerParts;
+  readonly #name: string;
+  #lineage: string;
+  #offset: number;
+  #limit: HoldLimit;
+  #status: ConsumerStatus = 'released';
+  #unpin: (() => void) | undefined;
+  #isFollowing = false;
+
+  constructor(parts: NamedConsumerParts, { name, lineage, offset, maxBytes, maxAgeMs, status }: ConsumerPosition) {
+    this.#parts = parts;
+    this.#name = name;
+    this.#lineage = lineage;
+    this.#offset = offset;
+    this.#limit = { maxBytes, maxAgeMs };
+    this.#enter(status ?? 'held');
+  }
+
+  get position(): ConsumerPosition {
+    return { name: this.#name, lineage: this.#lineage, offset: this.#offset, ...this.#limit, status: this.#status };
+  }
+
+  /** The position to store. Opening loads the batches of held consumers, which must not be more than memory had. */
+  get storedPosition(): ConsumerPosition {
+    return this.#status === 'held' && !this.#isInMemory ? { ...this.position, status: 'released' } : this.position;
+  }
+
+  /** The offset at which a new iterator begins. @throws `OptionInvalid`, `LineageChanged` */
+  nextOffset(): number {
+    this.#refuseIfFollowing();
+    if (this.#status === 'invalid') throw lineageChangedError(this.#parts.log, this.#lineage);
+    return this.#offset + 1;
+  }
+
+  /** An iterator begins. */
+  begin(limit: HoldLimit): void {
+    this.#isFollowing = true;
+    this.#limit = limit;
+    this.#enter('held');
+  }
+
+  /** The iterator has finished the current log up to an offset. Returns whether the position has changed. */
+  advance(offset: number): boolean {
+    if (offset === this.#offset && this.#status !== 'invalid') return false;
+    this.#lineage = this.#parts.log.lineage;
+    this.#offset = offset;
+    if (this.#status !== 'held') this.#enter(this.#isInMemory && !this.#isOverLimit ? 'held' : 'released');
+    return true;
+  }
+
+  /** The iterator has ended. */
+  end(): void {
+    this.#isFollowing = false;
+  }
+
+  /** Releases the batches if they are over a limit. Returns whether it did. */
+  applyLimits(): boolean {
+    if (this.#status !== 'held' || !this.#isOverLimit) return false;
+    this.#enter('released');
+    return true;
+  }
+
+  /** The store was restored. @param isReplaced false if the log has only skipped ahead */
+  restore(isReplaced: boolean): void {
+    if (isReplaced) this.#enter('invalid');
+    else if (this.#status === 'held' && !this.#isInMemory) this.#enter('released');
+  }
+
+  /** @throws `OptionInvalid` */
+  remove(): void {
+    this.#refuseIfFollowing();
+    this.#enter('invalid');
+  }
+
+  /** Replaces the advice of an error about its position, since `from` does not move a consumer that has one. */
+  explain(error: unknown): unknown {
+    if (!(error instanceof MemoirError)) return error;
+    const name = show(this.#name);
+    const advice =
+      `To start again, call \`await store.removeConsumer(${name})\`, read the current state with ` +
+      '`snapshotThenFollow`, and follow from there';
+    const { code, requested = this.#offset + 1, floor = this.#parts.log.floor, head = this.#parts.log.head } = error;
+    if (code === 'OffsetCompacted') {
+      const reason = `the consumer ${name} needs batch ${requested}, but the oldest readable batch is ${floor}`;
+      const message = `${reason}. ${advice}; a larger \`holdLimit\` keeps more batches for it`;
+      return new MemoirError(code, message, { requested, floor, head, holder: this.#name });
+    }
+    if (code !== 'LineageChanged') return error;
+    const message = `the consumer ${name} has read a history that was replaced, as by a restore. ${advice}`;
+    return new MemoirError(code, message, { requested, lineage: this.#parts.log.lineage, holder: this.#name });
+  }
+
+  #enter(status: ConsumerStatus): void {
+    this.#status = status;
+    if (status === 'held') {
+      this.#unpin ??= this.#parts.retention.pinBatches(`the consumer ${this.#name}`, () => this.#offset + 1);
+      return;
+    }
+    this.#unpin?.();
+    this.#unpin = undefined;
+  }
+
+  get #isInMemory(): boolean {
+    return this.#offset + 1 >= this.#parts.log.floor;
+  }
+
+  get #isOverLimit(): boolean {
+    const { log, retention, settings } = this.#parts;
+    const { maxBytes, maxAgeMs } = this.#limit;
+    // Beyond `pinnedBytesMax`, writes would fail.
+    if (retention.pinnedBytesFrom(this.#offset) > Math.min(maxBytes, settings.pinnedBytesMax)) return true;
+    const oldest = Math.max(this.#offset + 1, log.floor);
+    return maxAgeMs < Infinity && oldest <= log.head && retention.times.newest - retention.times.of(oldest) > maxAgeMs;
+  }
+
+  #refuseIfFollowing(): void {
+    if (!this.#isFollowing) return;
+    const message = `the consumer ${show(this.#name)} is following already: end its iteration first`;
+    throw new MemoirError('OptionInvalid', message);
+  }
+}

@@ -1,0 +1,68 @@
+import type { ConsumerPosition, PositionStore } from '../../log/byte-log.js';
+import { Cancellation } from '../../platform/abort.js';
+import { platform } from '../../platform/platform.js';
+import { SerialQueue } from '../../platform/serial-queue.js';
+
+/** The longest time for which a changed position is not written, in ms. */
+const SAVE_MS = 1000;
+
+/** Writes the positions of consumers after they have changed, one write at a time. */
+export class PositionSaver {
+  readonly #storage: PositionStore;
+  readonly #positions: () => readonly ConsumerPosition[];
+  readonly #onError: (error: unknown) => void;
+  readonly #writes = new SerialQueue();
+  readonly #closing = new Cancellation();
+  #isChanged = false;
+  #isScheduled = false;
+
+  constructor(storage: PositionStore, positions: () => readonly ConsumerPosition[], onError: (error: unknown) => void) {
+    this.#storage = storage;
+    this.#positions = positions;
+    this.#onError = onError;
+  }
+
+  /** Writes a change together with the others of the next second. */
+  saveLater(): void {
+    this.#isChanged = true;
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    void this.#saveAfterDelay().catch(this.#onError);
+  }
+
+  /** Starts to write a change at once. */
+  saveSoon(): void {
+    void this.save().catch(this.#onError);
+  }
+
+  /** Resolves when a change is written. */
+  async save(): Promise<void> {
+    this.#isChanged = true;
+    await this.#write();
+  }
+
+  /** Writes what has changed for the last time. Positions must not change afterwards. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#write();
+  }
+
+  async #saveAfterDelay(): Promise<void> {
+    await platform.wait(SAVE_MS, this.#closing);
+    this.#isScheduled = false;
+    if (!this.#closing.aborted) await this.#write();
+  }
+
+  async #write(): Promise<void> {
+    await this.#writes.run(async () => {
+      if (!this.#isChanged) return;
+      this.#isChanged = false;
+      try {
+        await this.#storage.save(this.#positions());
+      } catch (error) {
+        this.#isChanged = true;
+        throw error;
+      }
+    });
+  }
+}
