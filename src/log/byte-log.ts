@@ -220,8 +220,12 @@ export interface LogPlan {
   /** How often to write a snapshot. Default: as `history` of the log says. */
   readonly snapshotEvery?: SnapshotEvery;
   open(): Promise<ByteLog>;
-  /** Opens the log for reading while another process writes it, without locking or changing it. */
-  follow?(): Promise<FollowedLog>;
+  /**
+   * Opens the log for reading while another process writes it, without locking or changing it.
+   *
+   * @param onError gets problems for which no call rejects, such as a database that does not answer
+   */
+  follow?(onError?: (error: unknown) => void): Promise<FollowedLog>;
 }
 
 /** The number of batches, or of their bytes, between snapshots, whichever is reached first. */

@@ -35,6 +35,7 @@ export interface ErrorFields {
     | 'ClockJumped'
     | 'DependencyChanged'
     | 'ProjectionDiffers'
+    | 'LogRewound'
     | 'IdReused';
   readonly table?: string;
   /** `primaryKey` for the primary key. */

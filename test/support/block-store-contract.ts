@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import type { BlockStore } from '../../src/log/blocks/block-store.js';
+import type { BlockStore, ExpectedBlock } from '../../src/log/blocks/block-store.js';
 
 /** A database where the blocks of a log can be opened again and again, as by several processes. */
 export interface BlockDatabase {
@@ -110,6 +110,28 @@ function appends(open: Open): void {
     await expect(store!.append(4, bytesOf('a gap'))).rejects.toMatchObject({ code: 'LogRefused' });
     await fill(store!, 3, 3);
     expect(await blocksOf(store!.read(1, 3))).toEqual(filled(1, 3));
+  });
+
+  it('appends only after the expected block, if it can compare blocks', async () => {
+    const [store] = await open(1, undefined, 1_000);
+    await fill(store!, 1);
+    const [prefix, timeline] = [bytesOf('block 2'), await store!.timeline?.()];
+    expect(await store!.append(2, bytesOf('block 2, and more'), { prefix: bytesOf('block 1'), timeline })).toBe(
+      undefined,
+    );
+    if (store!.matches === undefined) return;
+    const wrong: ExpectedBlock[] = [{ prefix: bytesOf('block 1') }, { prefix: bytesOf('block 3') }];
+    if (timeline !== undefined) wrong.push({ prefix, timeline: 'another' });
+    const refusal = { code: 'LineageChanged' };
+    for (const expected of wrong) {
+      expect(await store!.matches(2, expected)).toBe(false);
+      await expect(store!.append(3, bytesOf('block 3'), expected)).rejects.toMatchObject(refusal);
+    }
+    expect(await store!.matches(3, { prefix })).toBe(false);
+    await expect(store!.append(4, bytesOf('a gap'), { prefix })).rejects.toMatchObject(refusal);
+    expect(await store!.matches(2, { prefix, timeline })).toBe(true);
+    expect(await store!.append(3, bytesOf('block 3'), { prefix, timeline })).toBe(undefined);
+    expect(await store!.append(3, bytesOf('too late'), { prefix })).toEqual(bytesOf('block 3'));
   });
 
   it('stores a block and a value at the size limit, and refuses larger ones', async () => {

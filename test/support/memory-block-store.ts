@@ -40,6 +40,11 @@ export class BlockMedium {
     return undefined;
   }
 
+  /** Drops the newest blocks, as a failover to a node that lacks them does. */
+  lose(count: number): void {
+    for (let left = count; left > 0; left--) this.blocks.delete(this.last--);
+  }
+
   wake(): void {
     for (const wake of [...this.waiting]) wake();
   }

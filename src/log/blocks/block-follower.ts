@@ -1,16 +1,12 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { Entry, FollowedLog } from '../byte-log.js';
+import { isLost, lostBlockError, renewedError } from './block-chain.js';
 import { BlockReader } from './block-reader.js';
 import type { BlockStore } from './block-store.js';
+import { continues, type Block } from './block.js';
 
-/** Opens a shared log for reading only. */
-export async function followBlocks(store: BlockStore): Promise<FollowedLog> {
-  const follower = new BlockFollower(store);
-  await follower.refresh();
-  return follower;
-}
-
-class BlockFollower extends BlockReader implements FollowedLog {
+/** A shared log that is open for reading only. */
+export class BlockFollower extends BlockReader implements FollowedLog {
   readonly #store: BlockStore;
   readonly #closed = new AbortController();
 
@@ -22,14 +18,16 @@ class BlockFollower extends BlockReader implements FollowedLog {
   async look(): Promise<void> {
     const { newest } = this;
     await this.refresh();
-    if (newest !== undefined && newest.generation !== this.newest!.generation) throw this.#changed(newest.lineage);
+    if (newest === undefined) return;
+    checkContinues(this.newest!, newest);
+    if (await isLost(this.#store, newest)) throw lostBlockError(newest);
   }
 
   async *follow(from: number): AsyncGenerator<Entry, void, undefined> {
     yield* this.read(from);
     for await (const block of this.blocks(this.#closed.signal)) {
-      const { newest } = this;
-      if (newest !== undefined && newest.generation !== block.generation) throw this.#changed(newest.lineage);
+      this.checkNext(block);
+      if (this.newest !== undefined) checkContinues(block, this.newest);
       this.newest = block;
       yield* await this.entries(block, from);
     }
@@ -40,10 +38,18 @@ class BlockFollower extends BlockReader implements FollowedLog {
     await this.#store.close();
   }
 
-  #changed(previous: string): MemoirError {
-    return new MemoirError('LineageChanged', 'the log was reset to a snapshot: open it again and reload the state', {
-      requested: previous,
-      lineage: this.lineage,
-    });
+  /** A process that may write renews the lineage. Until then, nothing is appended. */
+  protected override timelineError(): Promise<undefined> {
+    return Promise.resolve(undefined);
   }
+}
+
+/** @throws `LineageChanged` */
+function checkContinues(block: Block, earlier: Block): void {
+  if (continues(block, earlier)) return;
+  if (block.generation === earlier.generation) throw renewedError(earlier.head, block);
+  throw new MemoirError('LineageChanged', 'the log was reset to a snapshot: open it again and reload the state', {
+    requested: earlier.lineage,
+    lineage: block.lineage,
+  });
 }

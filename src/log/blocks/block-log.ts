@@ -2,13 +2,13 @@ import { DurationHistogram } from '../../platform/duration-histogram.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { ByteLog, LogCaps, LogStart, WrittenSchema } from '../byte-log.js';
+import { lineageAfterCrash } from '../lineage.js';
+import { BlockAppender, type BlockChanges } from './block-appender.js';
+import { follows, isLost, renewedError } from './block-chain.js';
 import { BlockReader } from './block-reader.js';
 import type { BlockStore } from './block-store.js';
-import { ANY_PROCESS, decodeBlock, encodeBlock, HEADER_BYTES_MAX, isMarker, LogMoved, type Block } from './block.js';
-
-/** The wait before an append whose answer was lost is repeated, in ms. It doubles each time, up to the maximum. */
-const FIRST_WAIT_MS = 10;
-const WAIT_MS_MAX = 1000;
+import { ANY_PROCESS, HEADER_BYTES_MAX, isMarker, LogMoved, type Block } from './block.js';
+import { failureReporter } from './failure-reporter.js';
 
 /** The value with the newest request for a turn. */
 const TURN = 'turn';
@@ -24,6 +24,7 @@ export interface Member {
   readonly process: string;
   /** Where it receives requests. */
   readonly address?: string | undefined;
+  readonly onError: (error: unknown) => void;
 }
 
 /**
@@ -34,10 +35,16 @@ export interface Member {
 export class BlockLog extends BlockReader implements ByteLog {
   readonly caps: LogCaps;
   readonly syncs = new DurationHistogram();
+  /** Reports a failure of background work that is repeated. */
+  readonly report: (error: unknown) => void;
   readonly #store: BlockStore;
   readonly #member: Member;
+  readonly #appender: BlockAppender;
   #isClosed = false;
-  #isRepeating = true;
+  /** That of the database when the log was last refreshed. */
+  #timeline: string | undefined;
+  /** Set if `refresh` has renewed the lineage. */
+  warning: MemoirError | undefined;
   /** Called after each block that is accepted. */
   onAccepted: (block: Block) => void = () => undefined;
   /** Called before each append of entries; returns whether another process should append next. */
@@ -48,6 +55,8 @@ export class BlockLog extends BlockReader implements ByteLog {
     super(store);
     this.#store = store;
     this.#member = member;
+    this.report = failureReporter(member.onError);
+    this.#appender = new BlockAppender(store, member.process);
     this.caps = { bodyBytesMax: store.bytesMax - HEADER_BYTES_MAX, durability: store.durability };
   }
 
@@ -62,6 +71,58 @@ export class BlockLog extends BlockReader implements ByteLog {
 
   get mayWrite(): boolean {
     return this.writer === this.process || this.writer === ANY_PROCESS;
+  }
+
+  get epoch(): number {
+    return this.newest?.epoch ?? 0;
+  }
+
+  /** Why the outcome of the append in progress is still unknown, if the database has said so. */
+  get lastFailure(): MemoirError | undefined {
+    return this.#appender.lastFailure;
+  }
+
+  /** Moves to the newest block. Renews the lineage if the log has lost the present one, or is on another timeline. */
+  override async refresh(): Promise<void> {
+    const known = this.newest;
+    for (;;) {
+      this.moveTo(undefined);
+      this.#timeline = await this.#store.timeline?.();
+      await super.refresh();
+      try {
+        await this.#renewIfRewound(known);
+        return await this.findFloor();
+      } catch (error) {
+        // The end of the log has changed meanwhile.
+        if (!isLineageChanged(error) && !(error instanceof LogMoved)) throw error;
+      }
+    }
+  }
+
+  /**
+   * If the log seems shorter than it was, a node may only be lagging behind. The append decides: it finds the missing
+   * blocks then, one after the other.
+   */
+  async #renewIfRewound(known: Block | undefined): Promise<void> {
+    const timeline = this.#timeline;
+    const { index = 0, epoch = 0 } = known ?? {};
+    let isKept: boolean | undefined = known === undefined ? true : undefined;
+    for (;;) {
+      const { newest } = this;
+      if (newest !== undefined && newest.index >= index) isKept ??= !(await isLost(this.#store, known!));
+      // With a higher epoch, another process has renewed it.
+      const isIntact = isKept === true || this.epoch > epoch;
+      if (isIntact && (newest?.timeline === undefined || timeline === undefined || newest.timeline === timeline))
+        return;
+      const before = (known ?? newest)!;
+      const lineage = lineageAfterCrash((newest ?? before).lineage, platform.lineage());
+      const changes = { lineage, timeline, epoch: Math.max(epoch, this.epoch) + 1 };
+      const { block, isOwn } = await this.#appender.append(newest, changes);
+      this.newest = block;
+      if (!isOwn) continue;
+      this.warning = renewedError(before.head, block);
+      return this.shelf.deleteOrphans();
+    }
   }
 
   async append(bodies: readonly Uint8Array[], schema: WrittenSchema): Promise<void> {
@@ -83,7 +144,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     const previous = this.writer;
     await this.#put({ writer, address: writer === ANY_PROCESS ? undefined : this.#member.address });
     // It does no harm if it stays.
-    if (previous !== writer) void this.endHeartbeat(previous).catch(() => undefined);
+    if (previous !== writer) void this.endHeartbeat(previous).catch(this.report);
   }
 
   /**
@@ -96,14 +157,14 @@ export class BlockLog extends BlockReader implements ByteLog {
 
   /** Takes note of the next block, whose entries this process has read. */
   accept(block: Block): void {
-    if (block.index !== (this.newest?.index ?? 0) + 1) return;
+    if (block.index !== (this.newest?.index ?? 0) + 1 || (this.newest && !follows(block, this.newest))) return;
     this.newest = block;
     this.onAccepted(block);
   }
 
   /** Another reader, at the newest block. This log stays where it is. */
   async latest(): Promise<BlockReader> {
-    const reader = new BlockReader(this.#store);
+    const reader = new BlockLog(this.#store, this.#member);
     reader.newest = this.newest;
     await reader.refresh();
     return reader;
@@ -112,16 +173,17 @@ export class BlockLog extends BlockReader implements ByteLog {
   async begin({ lineage, offset, snapshot }: LogStart): Promise<void> {
     this.#checkOpen();
     const generation = platform.lineage();
-    await this.shelf.save(offset, snapshot, generation);
+    await this.shelf.saveFirst(generation, offset, snapshot);
     for (;;) {
       const start = (this.newest?.index ?? 0) + 1;
       try {
         await this.#put({ lineage, generation, start, head: offset });
         break;
       } catch (error) {
-        // Batches of other processes are replaced as well, unless this one may no longer write.
-        if (!(error instanceof LogMoved)) throw error;
+        if (!(error instanceof LogMoved) || this.isOutdated) throw error;
         const { newest } = await this.latest();
+        // The snapshot may be gone.
+        if ((newest?.epoch ?? 0) !== this.epoch) throw error;
         const mayWrite = newest?.writer === this.process || newest?.writer === ANY_PROCESS;
         // Batches of other processes are replaced as well, unless the caller took the log to be empty.
         if (!mayWrite || (this.head === 0 && newest.head > 0)) throw error;
@@ -133,9 +195,14 @@ export class BlockLog extends BlockReader implements ByteLog {
     await this.findFloor();
   }
 
-  /** The index of the last block that any process has appended before this call, if the database can tell. */
+  /**
+   * The index of the last block that any process has appended before this call, if the database can tell. Also verifies
+   * that the log has not lost its end.
+   */
   async lastIndex(): Promise<number | undefined> {
-    return this.#store.isLinearizable ? (await this.#store.range()).last : undefined;
+    if (!this.#store.isLinearizable) return undefined;
+    const [{ last }] = await Promise.all([this.#store.range(), this.verify()]);
+    return last;
   }
 
   /** Shows the other processes that one is alive: by default, the present writer. */
@@ -169,7 +236,7 @@ export class BlockLog extends BlockReader implements ByteLog {
 
   /** From now on, an append whose answer is lost is not repeated, so that a database that is down blocks nobody. */
   stopRepeating(): void {
-    this.#isRepeating = false;
+    this.#appender.stopRepeating();
   }
 
   async close(): Promise<void> {
@@ -195,49 +262,31 @@ export class BlockLog extends BlockReader implements ByteLog {
   }
 
   /** Appends the next block, which continues the newest one. @throws (rejects) `LogMoved` */
-  async #put(changes: Partial<Block>): Promise<void> {
+  async #put(changes: BlockChanges): Promise<void> {
     for (;;) {
       const { newest } = this;
-      const block: Block = {
-        ...(newest ?? { writer: '', lineage: platform.lineage(), head: 0, generation: '0', start: 1 }),
-        ...{ bodies: [], endsTurn: false },
-        ...changes,
-        index: (newest?.index ?? 0) + 1,
-        id: platform.lineage(),
-        process: this.process,
-      };
-      const found = await this.#resolve(block);
-      if (found.id !== block.id && !isMarker(found, newest)) throw new LogMoved(found.index);
-      this.accept(found);
-      if (found.id === block.id) return;
-    }
-  }
-
-  /** Appends a block until it is known whether it is in the log, and returns the block that is there at its index. */
-  async #resolve(block: Block): Promise<Block> {
-    const bytes = encodeBlock(block);
-    const { index } = block;
-    let unknown: unknown;
-    for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(WAIT_MS_MAX, 2 * waitMs)) {
+      if (this.isOutdated) throw new LogMoved(newest!.index + 1);
       try {
-        const found = await this.#store.append(index, bytes);
-        return found === undefined ? block : decodeBlock(found, index);
+        const timeline = newest?.timeline ?? this.#timeline;
+        const { block, isOwn } = await this.#appender.append(newest, { ...changes, timeline });
+        if (!isOwn && !isMarker(block, newest)) throw new LogMoved(block.index);
+        this.accept(block);
+        if (isOwn) return;
       } catch (error) {
-        const code = error instanceof MemoirError ? error.code : undefined;
-        if (code === 'OffsetCompacted' && unknown === undefined) throw new LogMoved(index);
-        if (code === 'OffsetCompacted') throw unknown;
-        // A refusal says nothing about an earlier attempt that may have stored the block.
-        if (code !== 'OutcomeUnknown' && (code !== 'LogRefused' || unknown === undefined)) throw error;
-        unknown ??= error;
-        if (!this.#isRepeating) throw unknown;
+        if (!isLineageChanged(error)) throw error;
+        if (this.newest === newest) this.markOutdated(error);
+        throw new LogMoved(newest!.index + 1);
       }
-      await platform.wait(waitMs);
     }
   }
 
   #checkOpen(): void {
     if (this.#isClosed) throw new MemoirError('LogRefused', 'the log is closed');
   }
+}
+
+function isLineageChanged(error: unknown): error is MemoirError {
+  return error instanceof MemoirError && error.code === 'LineageChanged';
 }
 
 function heartbeatName(writer: string): string {

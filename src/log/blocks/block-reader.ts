@@ -1,9 +1,15 @@
+import { onAbort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
 import type { Entry, ReadableLog, WrittenSchema } from '../byte-log.js';
+import { follows, isLost, lostBlockError, readBlock, rewoundError } from './block-chain.js';
 import type { BlockStore } from './block-store.js';
 import { decodeBlock, firstOffset, type Block } from './block.js';
 import { BlockSnapshots } from './block-snapshots.js';
 import { LargeValues } from './large-values.js';
+
+/** How often a reader that gets no blocks verifies that the log still has its newest one, in ms. */
+const VERIFY_MS = 1000;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -19,11 +25,13 @@ export class BlockReader implements ReadableLog {
   /** The oldest block that can be read. */
   #firstIndex = 1;
   #floor = 1;
+  #outdated: MemoirError | undefined;
+  #following: AbortController | undefined;
 
   constructor(store: BlockStore) {
     this.#store = store;
     this.#values = new LargeValues(store);
-    this.shelf = new BlockSnapshots(this.#values, () => this.newest?.generation ?? '');
+    this.shelf = new BlockSnapshots(store, this.#values, () => this.newest);
   }
 
   get lineage(): string {
@@ -38,10 +46,49 @@ export class BlockReader implements ReadableLog {
     return this.#floor;
   }
 
+  /** Whether the log cannot be continued from `newest`, but has to be read again. */
+  get isOutdated(): boolean {
+    return this.#outdated !== undefined;
+  }
+
+  /** Makes `blocks` throw an error, until this reader is moved. */
+  markOutdated(reason: MemoirError): void {
+    this.#outdated ??= reason;
+    this.#following?.abort();
+  }
+
+  /** Continues from another block, which need not follow `newest`. */
+  moveTo(block: Block | undefined): void {
+    this.newest = block;
+    this.#outdated = undefined;
+    // The database may have lost them, too.
+    this.#schemas.clear();
+  }
+
+  /** Marks this reader as outdated if the log has lost its newest block. */
+  async verify(): Promise<void> {
+    const { newest } = this;
+    if (newest === undefined || (await this.#store.matches?.(newest.index, newest)) === true) return;
+    const reason = (await isLost(this.#store, newest)) ? lostBlockError(newest) : await this.timelineError(newest);
+    if (reason !== undefined && this.newest === newest) this.markOutdated(reason);
+  }
+
+  /** Undefined if the database is on the timeline of a block. */
+  protected async timelineError({ timeline, head }: Block): Promise<MemoirError | undefined> {
+    const present = (await this.#store.timeline?.()) ?? timeline;
+    if (timeline === undefined || present === timeline) return undefined;
+    return rewoundError(`the timeline has changed from ${timeline} to ${present}`, head);
+  }
+
+  /** @throws `LineageChanged` if a block has the index after `newest`, but was appended after another block */
+  checkNext(block: Block): void {
+    if (this.newest !== undefined && !follows(block, this.newest)) throw lostBlockError(this.newest);
+  }
+
   /** Moves to the newest block. */
   async refresh(): Promise<void> {
     const { last } = await this.#store.range();
-    if (last > (this.newest?.index ?? 0)) this.newest = await this.#block(last);
+    if (last > (this.newest?.index ?? 0)) this.newest = await readBlock(this.#store, last);
     await this.findFloor();
   }
 
@@ -51,7 +98,7 @@ export class BlockReader implements ReadableLog {
       const { first } = await this.#store.range();
       this.#firstIndex = Math.max(first, this.newest.start);
       try {
-        this.#floor = firstOffset(await this.#block(this.#firstIndex));
+        this.#floor = firstOffset(await readBlock(this.#store, this.#firstIndex));
         return;
       } catch (error) {
         // It was removed in the meantime.
@@ -70,10 +117,9 @@ export class BlockReader implements ReadableLog {
     if (from < floor) throw this.#compacted(from);
     const last = Math.min(to, head);
     if (from > last) return;
+    await this.#checkKept(newest!);
     try {
-      let index = await this.#indexOf(from);
-      for await (const bytes of this.#store.read(index, newest!.index)) {
-        const block = decodeBlock(bytes, index++);
+      for await (const block of this.readBlocks(await this.#indexOf(from), newest)) {
         yield* await this.entries(block, from, last);
         if (block.head >= last) return;
       }
@@ -82,13 +128,58 @@ export class BlockReader implements ReadableLog {
     }
   }
 
-  /** The blocks after the newest known one, including future ones, until the signal aborts. */
+  /** The blocks from an index up to a known one. @throws (rejects) `LineageChanged` if the log has lost that one */
+  async *readBlocks(from: number, last = this.newest!): AsyncGenerator<Block, void, undefined> {
+    let previous: Block | undefined;
+    for await (const bytes of this.#store.read(from, last.index)) {
+      const block = decodeBlock(bytes, previous === undefined ? from : previous.index + 1);
+      if (block.index === last.index && block.id !== last.id) throw lostBlockError(last);
+      if (previous !== undefined && !follows(block, previous)) {
+        await this.#checkKept(last);
+        throw new MemoirError('Damaged', `block ${block.index} was appended after a block that the database had lost`);
+      }
+      yield (previous = block);
+    }
+  }
+
+  /** @throws (rejects) `LineageChanged` */
+  async #checkKept(block: Block): Promise<void> {
+    if ((await this.#store.matches?.(block.index, { prefix: block.prefix })) === true) return;
+    if (await isLost(this.#store, block)) throw lostBlockError(block);
+  }
+
+  /**
+   * The blocks after the newest known one, including future ones, until the signal aborts. The caller passes each to
+   * `checkNext`. @throws (rejects) `LineageChanged` if this reader is outdated
+   */
   async *blocks(signal: AbortSignal): AsyncGenerator<Block, void, undefined> {
-    let index = (this.newest?.index ?? 0) + 1;
-    for await (const bytes of this.#store.follow(index, signal)) {
-      // This process may have appended it.
-      if (index > (this.newest?.index ?? 0)) yield decodeBlock(bytes, index);
-      index++;
+    const following = (this.#following = new AbortController());
+    const stopListening = onAbort(signal, () => following.abort());
+    if (signal.aborted || this.isOutdated) following.abort();
+    void this.#verifyWhileIdle(following.signal);
+    try {
+      let index = (this.newest?.index ?? 0) + 1;
+      for await (const bytes of this.#store.follow(index, following.signal)) {
+        if (this.isOutdated) break;
+        // This process may have appended it.
+        if (index > (this.newest?.index ?? 0)) yield decodeBlock(bytes, index);
+        index++;
+      }
+    } finally {
+      stopListening();
+      following.abort();
+    }
+    if (this.#outdated !== undefined && !signal.aborted) throw this.#outdated;
+  }
+
+  /** A log that has lost its end sends no block until it has grown beyond it. */
+  async #verifyWhileIdle(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      const { newest } = this;
+      await platform.wait(VERIFY_MS, signal);
+      if (signal.aborted) return;
+      // `follow` meets the same failures of the database, and reports them.
+      if (this.newest === newest) await this.verify().catch(() => undefined);
     }
   }
 
@@ -107,8 +198,10 @@ export class BlockReader implements ReadableLog {
     const { fingerprint } = schema;
     if (this.#schemas.has(fingerprint)) return;
     const bytes = encoder.encode(JSON.stringify(schema));
-    if ((await this.#values.get(schemaName(fingerprint))) === undefined)
-      await this.#values.put(schemaName(fingerprint), once(bytes));
+    const stored = await this.#values.get(schemaName(fingerprint)).catch((error: unknown) => {
+      if (!(error instanceof MemoirError) || error.code !== 'Damaged') throw error;
+    });
+    if (stored === undefined) await this.#values.put(schemaName(fingerprint), once(bytes));
     this.#schemas.set(fingerprint, schema);
   }
 
@@ -116,8 +209,8 @@ export class BlockReader implements ReadableLog {
   async #indexOf(offset: number): Promise<number> {
     let [low, high] = [this.#firstIndex, this.newest!.index];
     while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((await this.#block(middle)).head < offset) low = middle + 1;
+      const middle = Math.floor((low + high) / 2);
+      if ((await readBlock(this.#store, middle)).head < offset) low = middle + 1;
       else high = middle;
     }
     return low;
@@ -143,11 +236,6 @@ export class BlockReader implements ReadableLog {
       this.#schemas.set(fingerprint, schema);
     }
     return schema;
-  }
-
-  async #block(index: number): Promise<Block> {
-    for await (const bytes of this.#store.read(index, index)) return decodeBlock(bytes, index);
-    throw new MemoirError('OffsetCompacted', `block ${index} was removed`);
   }
 
   #compacted(requested: number): MemoirError {

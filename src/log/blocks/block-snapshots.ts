@@ -1,5 +1,8 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { SnapshotStore } from '../byte-log.js';
+import { isLost, lostBlockError, type BlockRef } from './block-chain.js';
+import type { BlockStore } from './block-store.js';
+import type { Block } from './block.js';
 import type { LargeValues } from './large-values.js';
 
 const FOLDER = 'snapshots/';
@@ -7,14 +10,19 @@ const FOLDER = 'snapshots/';
 /** Offsets have this many digits in names, so that names sort like offsets. */
 const DIGITS = 16;
 
-/** The snapshots of a log, as large values. A reset of the log changes its generation, which hides the older ones. */
+/**
+ * The snapshots of a log, as large values. A reset of the log changes its generation, which hides the older ones. Each
+ * names the newest block at its time: if the log loses that block, its offset may come to mean another state.
+ */
 export class BlockSnapshots implements SnapshotStore {
+  readonly #store: BlockStore;
   readonly #values: LargeValues;
-  readonly #generation: () => string;
+  readonly #newest: () => Block | undefined;
 
-  constructor(values: LargeValues, generation: () => string) {
+  constructor(store: BlockStore, values: LargeValues, newest: () => Block | undefined) {
+    this.#store = store;
     this.#values = values;
-    this.#generation = generation;
+    this.#newest = newest;
   }
 
   async list(): Promise<readonly number[]> {
@@ -22,11 +30,21 @@ export class BlockSnapshots implements SnapshotStore {
     return names.map((name) => Number(name.slice(-DIGITS))).reverse();
   }
 
-  async save(offset: number, chunks: AsyncIterable<Uint8Array>, generation = this.#generation()): Promise<void> {
+  async save(offset: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const newest = this.#newest();
+    const name = nameOf(this.#generation(), offset);
+    if (newest !== undefined && (await isLost(this.#store, newest))) throw lostBlockError(newest);
+    await this.#values.put(name, chunks, newest && { index: newest.index, id: newest.id });
+  }
+
+  /** Saves the snapshot that a new generation begins with. */
+  async saveFirst(generation: string, offset: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     await this.#values.put(nameOf(generation, offset), chunks);
   }
 
   async open(offset: number): Promise<Uint8Array> {
+    if (await this.#isOrphan(offset))
+      throw new MemoirError('Damaged', 'it has transactions that the database has lost', { offset });
     const found = await this.#values.get(nameOf(this.#generation(), offset));
     if (found !== undefined) return found;
     throw new MemoirError(
@@ -56,6 +74,32 @@ export class BlockSnapshots implements SnapshotStore {
   async deleteOthers(): Promise<void> {
     const present = `${FOLDER}${this.#generation()}/`;
     for (const name of await this.#values.list(FOLDER)) if (!name.startsWith(present)) await this.#values.delete(name);
+  }
+
+  /** Removes the snapshots of blocks that the log has lost. */
+  async deleteOrphans(): Promise<void> {
+    for (const offset of await this.list()) {
+      const block = await this.#blockOf(offset);
+      if (block === undefined ? offset > this.#newest()!.head : await isLost(this.#store, block))
+        await this.setAside(offset);
+    }
+  }
+
+  /** Undefined for the first snapshot of a generation, and for those of older releases. */
+  async #blockOf(offset: number): Promise<BlockRef | undefined> {
+    return (await this.#values.describe(nameOf(this.#generation(), offset)))?.block;
+  }
+
+  async #isOrphan(offset: number): Promise<boolean> {
+    const block = await this.#blockOf(offset);
+    if (block === undefined) return false;
+    // A node that lags behind may not have the block yet.
+    if (!this.#store.isLinearizable && block.index > this.#newest()!.index) return false;
+    return isLost(this.#store, block);
+  }
+
+  #generation(): string {
+    return this.#newest()?.generation ?? '';
   }
 
   async #delete(offsets: readonly number[]): Promise<void> {

@@ -1,3 +1,4 @@
+import type { MemoirError } from '../../platform/errors.js';
 import type { LogCaps } from '../byte-log.js';
 
 /**
@@ -22,12 +23,26 @@ export interface BlockStore {
    * Appends a block, if the one before it is the last one.
    *
    * @param index 1 for the first block
+   * @param previous what the caller knows of the block before; only stores with `matches` have to check it
    * @returns undefined if the block is stored now, or the block that was stored at this index before
    * @throws (rejects) `OutcomeUnknown` if the block may still appear: append the same one again to find out;
    *   `OffsetCompacted` if the block at this index was removed; `LogRefused` if this block was certainly not stored,
-   *   for example because the database is full
+   *   for example because the database is full; `LineageChanged` if there is no block at this index, and the one before
+   *   does not match `previous`
    */
-  append(index: number, block: Uint8Array): Promise<Uint8Array | undefined>;
+  append(index: number, block: Uint8Array, previous?: ExpectedBlock): Promise<Uint8Array | undefined>;
+
+  /**
+   * Whether the block at an index exists and is the expected one. A store that has this method makes the same check
+   * atomically in `append`. Without it, the log reads the previous block before each append, which takes longer.
+   */
+  matches?(index: number, expected: ExpectedBlock): Promise<boolean>;
+
+  /**
+   * A short text that changes whenever the database may have lost blocks, as after a failover or a restore. The log
+   * then gets a new lineage.
+   */
+  timeline?(): Promise<string>;
 
   /** The index of the first and the last block; `{ first: 1, last: 0 }` if there are none. */
   range(): Promise<BlockRange>;
@@ -52,7 +67,18 @@ export interface BlockStore {
   /** Removes a value, if there is one. */
   delete(name: string): Promise<void>;
 
+  /** Sets the function that gets problems for which no call rejects. A store passes them to its `onError`. */
+  onWarning?(tell: (warning: MemoirError) => void): void;
+
   close(): Promise<void>;
+}
+
+/** Tells a block from another one that got the same index after the database had lost it. */
+export interface ExpectedBlock {
+  /** The first bytes of the block, at most 64. */
+  readonly prefix: Uint8Array;
+  /** What `timeline` must return, for a store that has it; undefined if it does not matter. */
+  readonly timeline?: string | undefined;
 }
 
 export interface BlockRange {

@@ -28,6 +28,12 @@ export interface BlockHeader {
   readonly schema?: string;
   /** Whether the process lets another one append next, if several write. */
   readonly endsTurn?: boolean;
+  /** The block that it was appended after. */
+  readonly previous?: { readonly index: number; readonly id: string } | undefined;
+  /** The `timeline` of the block store, if it has one. */
+  readonly timeline?: string | undefined;
+  /** How often the lineage was renewed because the database had lost the end of the log, or may have. */
+  readonly epoch?: number;
 }
 
 /** A group of entries in a replicated log. */
@@ -35,16 +41,26 @@ export interface Block extends BlockHeader {
   readonly index: number;
   /** The encoded batches. */
   readonly bodies: readonly Uint8Array[];
+  /** Its first bytes. */
+  readonly prefix: Uint8Array;
+}
+
+/** Enough for the checksum and the id. */
+const PREFIX_BYTES = 48;
+
+export function prefixOf(bytes: Uint8Array): Uint8Array {
+  return Uint8Array.from(bytes.subarray(0, PREFIX_BYTES));
 }
 
 /** The room that the header and the lengths of bodies take at most. */
 export const HEADER_BYTES_MAX = 4096;
 
 /** A checksum of what follows, the header as JSON, and the bodies with their lengths. */
-export function encodeBlock({ bodies, ...header }: BlockHeader & Pick<Block, 'bodies'>): Uint8Array {
+export function encodeBlock(block: Omit<Block, 'prefix'> & Partial<Block>): Uint8Array {
+  const { id, bodies, prefix: _, ...header } = block;
   const to = new ByteWriter(HEADER_BYTES_MAX + bodies.reduce((sum, { length }) => sum + length + 8, 0));
   to.at = 4;
-  to.string(JSON.stringify(header));
+  to.string(JSON.stringify({ id, ...header }));
   for (const body of bodies) to.counted(body);
   const { at } = to;
   to.at = 0;
@@ -62,7 +78,7 @@ export function decodeBlock(bytes: Uint8Array, index: number): Block {
     const header = JSON.parse(from.string()) as BlockHeader;
     const bodies: Uint8Array[] = [];
     while (!from.done) bodies.push(from.counted());
-    return { ...header, index, bodies };
+    return { ...header, index, bodies, prefix: prefixOf(bytes) };
   } catch (error) {
     throw toMemoirError(error, `block ${index}`);
   }
@@ -75,8 +91,12 @@ export function firstOffset({ head, bodies }: Block): number {
 
 /** Whether a block changes neither the content of the log nor who may write. Such blocks are used to find the end. */
 export function isMarker(block: Block, previous: Block | undefined): boolean {
-  const { bodies, writer, generation } = block;
-  return bodies.length === 0 && writer === previous?.writer && generation === previous.generation;
+  return block.bodies.length === 0 && block.writer === previous?.writer && continues(block, previous);
+}
+
+/** Whether the log was neither reset nor given a new lineage between two blocks. */
+export function continues(block: Block, earlier: Block): boolean {
+  return block.generation === earlier.generation && block.lineage === earlier.lineage;
 }
 
 /** Another process has appended to the log, so this one has to read its block before it can append. */

@@ -1,5 +1,6 @@
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import type { BlockRef } from './block-chain.js';
 import type { BlockStore } from './block-store.js';
 
 /** Parts that are read at the same time. */
@@ -12,9 +13,11 @@ const ABANDONED_MS = 86_400_000;
 const NAMES = 'large/';
 const PARTS = 'parts/';
 
-interface Description {
+export interface Description {
   readonly parts: string;
   readonly count: number;
+  /** The value is only valid while the log has this block. */
+  readonly block?: BlockRef | undefined;
 }
 
 const encoder = new TextEncoder();
@@ -31,17 +34,18 @@ export class LargeValues {
     this.#store = store;
   }
 
-  async put(name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const previous = await this.#describe(name);
+  async put(name: string, chunks: AsyncIterable<Uint8Array>, block?: BlockRef): Promise<void> {
+    const previous = await this.describe(name);
     const parts = `${PARTS}${platform.clock()}-${platform.lineage()}`;
     let count = 0;
     for await (const part of inParts(chunks, this.#store.bytesMax)) await this.#store.put(`${parts}/${count++}`, part);
-    await this.#store.put(NAMES + name, encoder.encode(JSON.stringify({ parts, count } satisfies Description)));
+    await this.#store.put(NAMES + name, encoder.encode(JSON.stringify({ parts, count, block } satisfies Description)));
     if (previous !== undefined) await this.#deleteParts(previous);
   }
 
+  /** @throws (rejects) `Damaged` */
   async get(name: string): Promise<Uint8Array | undefined> {
-    const found = await this.#describe(name);
+    const found = await this.describe(name);
     if (found === undefined) return undefined;
     const { parts, count } = found;
     const all: (Uint8Array | undefined)[] = [];
@@ -49,8 +53,10 @@ export class LargeValues {
       const names = Array.from({ length: Math.min(READ_AHEAD, count - all.length) }, (_, i) => all.length + i);
       all.push(...(await Promise.all(names.map(async (part) => this.#store.get(`${parts}/${part}`)))));
     }
+    if (!all.includes(undefined)) return concat(all as readonly Uint8Array[]);
     // They are gone if the value was replaced or deleted in the meantime.
-    return all.includes(undefined) ? undefined : concat(all as readonly Uint8Array[]);
+    if (!this.#store.isLinearizable || (await this.describe(name))?.parts !== parts) return undefined;
+    throw new MemoirError('Damaged', `the database has lost a part of ${name}`);
   }
 
   /** The names that start with a prefix, in ascending order. */
@@ -59,7 +65,7 @@ export class LargeValues {
   }
 
   async delete(name: string): Promise<void> {
-    const found = await this.#describe(name);
+    const found = await this.describe(name);
     await this.#store.delete(NAMES + name);
     if (found !== undefined) await this.#deleteParts(found);
   }
@@ -71,11 +77,11 @@ export class LargeValues {
     const abandoned = names.filter((name) => Number.parseInt(name.slice(PARTS.length), 10) < old);
     if (abandoned.length === 0) return;
     const used = new Set<string | undefined>();
-    for (const name of await this.list('')) used.add((await this.#describe(name))?.parts);
+    for (const name of await this.list('')) used.add((await this.describe(name))?.parts);
     for (const name of abandoned) if (!used.has(name.slice(0, name.lastIndexOf('/')))) await this.#store.delete(name);
   }
 
-  async #describe(name: string): Promise<Description | undefined> {
+  async describe(name: string): Promise<Description | undefined> {
     const bytes = await this.#store.get(NAMES + name);
     if (bytes === undefined) return undefined;
     try {

@@ -4,7 +4,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
 import type { FollowedLog, LogPlan, SnapshotEvery } from '../byte-log.js';
 import type { Keep } from '../retention-options.js';
-import { followBlocks } from './block-follower.js';
+import { BlockFollower } from './block-follower.js';
 import { BlockLog } from './block-log.js';
 import type { BlockStore } from './block-store.js';
 import { LogMoved } from './block.js';
@@ -43,10 +43,12 @@ export interface SharedLogPlan extends LogPlan {
   readonly writers: Writers;
   readonly takeoverMs: number;
   readonly timeoutMs: number;
-  /** Opens the log without becoming the writer. */
-  join(): Promise<BlockLog>;
-  follow(): Promise<FollowedLog>;
+  /** Opens the log without becoming the writer. @param onError gets problems for which no call rejects */
+  join(onError?: OnError): Promise<BlockLog>;
+  follow(onError?: OnError): Promise<FollowedLog>;
 }
+
+type OnError = (error: unknown) => void;
 
 export const SHARED_LOG_OPTIONS = [
   'name',
@@ -90,11 +92,13 @@ export function sharedLog(connect: () => Promise<BlockStore>, options: SharedLog
   for (const [name, ms] of Object.entries({ takeoverMs, timeoutMs }))
     if (typeof ms !== 'number' || !(ms > 0 && ms <= TIMER_MS_MAX))
       throw invalid(name, ms, `must be a number of milliseconds above 0, at most ${TIMER_MS_MAX}`);
-  const join = async (): Promise<BlockLog> => {
-    const log = new BlockLog(await connect(), { process: platform.lineage(), address });
-    await log.refresh();
-    return log;
+  const connectWith = async (onError: OnError): Promise<BlockStore> => {
+    const store = await connect();
+    store.onWarning?.(onError);
+    return store;
   };
+  const join = async (onError = platform.onError): Promise<BlockLog> =>
+    refreshed(new BlockLog(await connectWith(onError), { process: platform.lineage(), address, onError }));
   return {
     ...{ writers, takeoverMs, timeoutMs, codec, join },
     ...(keep !== undefined && { keep }),
@@ -111,8 +115,20 @@ export function sharedLog(connect: () => Promise<BlockStore>, options: SharedLog
         }
       }
     },
-    follow: async () => followBlocks(await connect()),
+    follow: async (onError = platform.onError) => refreshed(new BlockFollower(await connectWith(onError))),
   };
+}
+
+/** Moves a log to its newest block, and closes it if that fails. */
+async function refreshed<L extends BlockLog | BlockFollower>(log: L): Promise<L> {
+  try {
+    await log.refresh();
+    return log;
+  } catch (error) {
+    // The caller gets the first error.
+    await log.close().catch(() => undefined);
+    throw error;
+  }
 }
 
 function invalid(name: string, value: unknown, expected: string): MemoirError {

@@ -158,6 +158,7 @@ export class LogFollower {
     const { erasure = 0 } = this.#source;
     await this.#source.close();
     const isReplaced = reason.code === 'LineageChanged';
+    if (reason.reason === 'LogRewound') this.parts.settings.onError(reason);
     await attempt(this.#open, async (source) => {
       if (source.lineage === '' && this.parts.log.lineage !== '') throw reason;
       for (let i = 0; i < LOOKS; i++) await source.look();

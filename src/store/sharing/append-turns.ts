@@ -37,7 +37,7 @@ const WEIGHT = 1 / 4;
  * processes rarely meet, nobody waits. Turns only save work: the log itself decides.
  */
 export class AppendTurns {
-  readonly #log: Pick<BlockLog, 'process' | 'askForTurn' | 'readTurnRequest'>;
+  readonly #log: Pick<BlockLog, 'process' | 'askForTurn' | 'readTurnRequest' | 'report'>;
   /** When each process last appended, or asked for a turn. */
   readonly #active = new Map<string, number>();
   /** The process that has appended the newest entries, and when. */
@@ -63,7 +63,7 @@ export class AppendTurns {
   #changed: Cancellation | undefined;
   #waiting: Promise<void> | undefined;
 
-  constructor(log: Pick<BlockLog, 'process' | 'askForTurn' | 'readTurnRequest'>) {
+  constructor(log: Pick<BlockLog, 'process' | 'askForTurn' | 'readTurnRequest' | 'report'>) {
     this.#log = log;
   }
 
@@ -105,12 +105,9 @@ export class AppendTurns {
     if (this.#isAsking || platform.elapsed() - (this.#active.get(process) ?? -Infinity) < ACTIVE_MS / 2) return;
     this.#isAsking = true;
     const end = (): void => void (this.#isAsking = false);
-    const succeed = (): void => {
-      this.#active.set(process, platform.elapsed());
-      end();
-    };
+    const succeed = (): void => void this.#active.set(process, platform.elapsed());
     // If it fails, the next conflict asks again.
-    this.#log.askForTurn().then(succeed, end);
+    void this.#log.askForTurn().then(succeed, this.#log.report).finally(end);
   }
 
   /** Resolves when a transaction can run with a good chance that it need not run again. */
@@ -141,7 +138,7 @@ export class AppendTurns {
   async #look(): Promise<void> {
     this.#lookedAt = Infinity;
     // A database that does not answer will not accept appends either.
-    const request = await this.#log.readTurnRequest().catch(() => undefined);
+    const request = await this.#log.readTurnRequest().catch(this.#log.report);
     this.#lookedAt = platform.elapsed();
     if (request === undefined || request.id === this.#found) return;
     this.#found = request.id;

@@ -13,7 +13,6 @@ export interface EffectLeaseParts {
   readonly takeoverMs: number;
   readonly reader: OutboxReader;
   readonly writer: OutboxWriter;
-  readonly onError: (error: unknown) => void;
 }
 
 /** The last sign of life of the process that runs an effect. */
@@ -78,7 +77,7 @@ export class EffectLease {
   }
 
   async #watch(): Promise<void> {
-    const { log, takeoverMs, onError } = this.#parts;
+    const { log, takeoverMs } = this.#parts;
     const checkMs = takeoverMs / CHECKS;
     while (!this.#isClosed()) {
       const before = platform.elapsed();
@@ -88,7 +87,8 @@ export class EffectLease {
       } catch (error) {
         // The database does not answer, so the other process may be alive.
         this.#signs.clear();
-        if (!(error instanceof MemoirError)) onError(error);
+        const isOvertaken = error instanceof MemoirError && error.code === 'Conflict';
+        if (!isOvertaken && !this.#isClosed()) log.report(error);
       }
       await platform.wait(checkMs, this.#closed.signal);
       // After a pause of this process, what it saw before says nothing.

@@ -1,7 +1,6 @@
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
 import type { SharedLogPlan, Writers } from '../../log/blocks/shared-log.js';
-import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import { settlesWithin } from '../../platform/settles-within.js';
@@ -20,6 +19,7 @@ import { DurableWriter } from '../writers/durable-writer.js';
 import { SnapshotSchedule, type GrowthLimits } from '../writers/snapshot-schedule.js';
 import { pendingUpgrades } from '../upgrades/pending-upgrades.js';
 import { AppendTurns } from './append-turns.js';
+import { isOutdatedRead } from './block-receiver.js';
 import { startSharedEffects } from './shared-effects.js';
 import { SharedStore } from './shared-store.js';
 import { SharedWriter } from './shared-writer.js';
@@ -44,8 +44,9 @@ export async function openSharedStore(
   plan: SharedLogPlan,
   pendingBytesMax: number,
 ): Promise<SharedStore> {
-  const log = await plan.join();
+  const log = await plan.join(settings.onError);
   try {
+    if (log.warning !== undefined) settings.onError(log.warning);
     if (settings.snapshot !== undefined) await initializeLog(settings.snapshot, settings, log);
     while (log.newest === undefined) await beginLog(log, plan.writers);
     const turns = new AppendTurns(log);
@@ -57,6 +58,7 @@ export async function openSharedStore(
         turns.recordConflict();
         revertPending(parts, batches);
       },
+      lastFailure: () => log.lastFailure,
       timeoutMs: plan.timeoutMs,
     };
     const { parts, queue } = await recover(settings, log, schedule, { sharing, pendingBytesMax });
@@ -133,8 +135,7 @@ async function recover(
       });
       return { parts, queue: queue! };
     } catch (error) {
-      const code = error instanceof MemoirError ? error.code : undefined;
-      if (left === 1 || (code !== 'OffsetCompacted' && code !== 'OffsetInvalid')) throw error;
+      if (left === 1 || !isOutdatedRead(error)) throw error;
       await log.refresh();
     }
   }

@@ -14,7 +14,7 @@ export function startSharedEffects(
   writer: SharedWriter,
   { log, plan, election }: { readonly log: BlockLog; readonly plan: SharedLogPlan; readonly election: WriterElection },
 ): OutboxProcessor | undefined {
-  const { outbox: reader, settings } = parts;
+  const { outbox: reader } = parts;
   if (reader === undefined) return undefined;
   const isShared = plan.writers === 'many';
   if (isShared) reader.outbox.process = log.process;
@@ -22,8 +22,7 @@ export function startSharedEffects(
   election.changes.subscribe(({ role }) => effects.setActive(role === 'writer'));
   if (isShared) {
     const { takeoverMs } = plan;
-    const { onError } = settings;
-    effects.useLease(new EffectLease({ log, takeoverMs, reader, writer: new OutboxWriter(parts, writer), onError }));
+    effects.useLease(new EffectLease({ log, takeoverMs, reader, writer: new OutboxWriter(parts, writer) }));
   }
   return effects;
 }

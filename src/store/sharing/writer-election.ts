@@ -74,6 +74,12 @@ export class WriterElection {
     throw new MemoirError('LogRefused', `another process writes to this log: send the transaction to ${where}`);
   }
 
+  /** Must be called when the log has lost its end: what `prepare` has appended may be gone. */
+  prepareAgain(): void {
+    this.#isPrepared = false;
+    this.update();
+  }
+
   /** Must be called after each block that may change the writer. */
   update(): void {
     const { log } = this.#parts;
@@ -103,7 +109,7 @@ export class WriterElection {
   }
 
   async #run(): Promise<void> {
-    const { log, onError, plan } = this.#parts;
+    const { log, plan } = this.#parts;
     const { signal } = this.#closed;
     const checkMs = plan.takeoverMs / CHECKS;
     let silentChecks = 0;
@@ -128,7 +134,7 @@ export class WriterElection {
       } catch (error) {
         // The database does not answer, so the writer may be alive.
         silentChecks = 0;
-        if (!(error instanceof MemoirError)) onError(error);
+        if (!this.#isClosed()) log.report(error);
       }
     }
   }

@@ -33,6 +33,13 @@ export function logFailedError(failure: MemoirError): MemoirError {
   });
 }
 
+/** For an append that takes too long. @param cause why its last attempt has failed */
+export function timedOutError(ms: number, cause: Error | undefined): MemoirError {
+  const message = `the log has not answered for ${ms} ms`;
+  if (cause === undefined) return new MemoirError('OutcomeUnknown', message);
+  return new MemoirError('OutcomeUnknown', `${message}: ${cause.message}`, { cause });
+}
+
 /** For a transaction that begins while the log does not answer. */
 export function unansweredError(cause: MemoirError): MemoirError {
   return new MemoirError('LogRefused', 'the log does not answer at present: try again later', { cause });

@@ -16,6 +16,7 @@ import {
   commitError,
   logFailedError,
   pendingFullError,
+  timedOutError,
   toLogFailure,
   unansweredError,
 } from './commit-errors.js';
@@ -327,7 +328,7 @@ export class CommitQueue implements Committer {
   async #giveUpAfter(ms: number, group: readonly Pending[], answered: Abort): Promise<void> {
     await platform.wait(ms, answered);
     if (answered.aborted) return;
-    this.#unanswered = new MemoirError('OutcomeUnknown', `the log has not answered for ${ms} ms`);
+    this.#unanswered = timedOutError(ms, this.#parts.sharing!.lastFailure());
     this.#revertFrom(group.length);
     this.#rejectWaiters(group, this.#unanswered);
   }

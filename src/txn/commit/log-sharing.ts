@@ -6,6 +6,8 @@ export interface LogSharing {
   readonly turn: () => Promise<void>;
   /** Reverts batches that will not be in the log, oldest first. */
   readonly revert: (batches: readonly AnyBatch[]) => void;
+  /** Why the append in progress has not ended, if that is known. */
+  readonly lastFailure: () => Error | undefined;
   /** The time after which callers no longer wait for an append, in ms. */
   readonly timeoutMs: number;
 }

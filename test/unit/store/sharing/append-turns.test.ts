@@ -8,7 +8,12 @@ const block = (process: string, endsTurn = false) => ({ process, endsTurn, bodie
 
 /** The turns of the process `a`, after it has met the process `b`. */
 const turnsAfterConflict = () => {
-  const log = { process: 'a', askForTurn: () => Promise.resolve(), readTurnRequest: () => Promise.resolve(undefined) };
+  const log = {
+    process: 'a',
+    report: () => undefined,
+    askForTurn: () => Promise.resolve(),
+    readTurnRequest: () => Promise.resolve(undefined),
+  };
   const turns = new AppendTurns(log);
   turns.recordConflict();
   return turns;

@@ -1,0 +1,176 @@
+/** A database that loses acknowledged blocks, and has none of the optional methods of a block store. */
+import * as t from 'io-ts';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { openStore, table, type FollowingStore } from '../../../../src/index.js';
+import { decodeBlock, encodeBlock } from '../../../../src/log/blocks/block.js';
+import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { collect } from '../../../support/async-iterables.js';
+import { BlockMedium } from '../../../support/memory-block-store.js';
+
+const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+const REWOUND = expect.objectContaining({ code: 'LineageChanged', reason: 'LogRewound' });
+const REFUSED = { code: 'LogRefused', reason: 'LogRewound' };
+
+const planOf = (medium: BlockMedium, options = {}, members = {}) =>
+  sharedLog(() => Promise.resolve(Object.assign(medium.open(), members)), {
+    name: 'test',
+    writers: 'many',
+    ...options,
+  });
+
+async function open(medium: BlockMedium, options = {}, members = {}) {
+  const errors: unknown[] = [];
+  const store = await openStore({ tables, log: planOf(medium, options, members), onError: (e) => errors.push(e) });
+  onTestFinished(() => store.close());
+  const add = (id: string) => store.transact((tx) => tx.notes.insert({ id }));
+  return { store, errors, add, ids: () => idsOf(store) };
+}
+
+const idsOf = (store: Pick<FollowingStore<typeof tables>, 'now'>) => [...store.now().notes.scan()].map(({ id }) => id);
+
+/** A process that has written `kept` and `lost`, on a log that has only the first. */
+async function afterLoss(options = {}) {
+  const medium = new BlockMedium();
+  const first = await open(medium, options);
+  await first.add('kept');
+  const { offset } = await first.add('lost');
+  const position = { offset, lineage: first.store.lineage };
+  medium.lose(1);
+  return { medium, first, position };
+}
+
+describe('a log that has lost its end', () => {
+  it.each(['one', 'many'])('refuses the next transaction and gets a new lineage, with %s writing', async (writers) => {
+    const { first, position } = await afterLoss({ writers });
+    await expect(first.add('next')).rejects.toMatchObject(REFUSED);
+    expect([first.ids(), first.errors]).toEqual([['kept'], [REWOUND]]);
+    await expect.poll(() => first.store.role).toBe('writer');
+    expect((await first.add('next')).offset).toBe(position.offset);
+    await expect(first.store.waitFor(position)).rejects.toMatchObject({ code: 'LineageChanged' });
+  });
+
+  it('is noticed by an append when it has grown back to the same index', async () => {
+    const { medium, first, position } = await afterLoss();
+    const second = await open(medium);
+    await second.add('other');
+    expect(second.store.head).toBe(first.store.head);
+    await expect(first.add('next')).rejects.toMatchObject(REFUSED);
+    await second.store.sync();
+    for (const { store, ids, errors } of [first, second]) {
+      expect([ids(), errors]).toEqual([['kept', 'other'], [REWOUND]]);
+      expect(store.lineage).toBe(first.store.lineage);
+      expect(store.lineage).not.toBe(position.lineage);
+    }
+  });
+
+  it('is noticed by a process that follows when it has grown further', async () => {
+    const { medium, first } = await afterLoss();
+    const second = await open(medium);
+    await second.add('other');
+    await second.add('third');
+    await expect.poll(first.ids, { interval: 5 }).toEqual(['kept', 'other', 'third']);
+    expect(first.errors).toEqual([REWOUND]);
+  });
+
+  it('is noticed by `sync`, and renewed once by several processes', async () => {
+    const medium = new BlockMedium();
+    const all = [await open(medium), await open(medium), await open(medium)];
+    await all[0]!.add('lost');
+    for (const { store } of all) await store.sync();
+    medium.lose(1);
+    await Promise.all(all.map(({ store }) => store.sync()));
+    expect(all.map(({ ids, errors }) => [ids(), errors])).toEqual(all.map(() => [[], [REWOUND]]));
+    expect(medium.last).toBe(2);
+  });
+
+  it('is noticed by idle stores, also read-only ones', async () => {
+    const medium = new BlockMedium();
+    const first = await open(medium);
+    await first.add('lost');
+    const errors: unknown[] = [];
+    await using reader = await openStore({
+      tables,
+      log: planOf(medium),
+      readOnly: true,
+      onError: (e) => errors.push(e),
+    });
+    const { lineage } = reader;
+    medium.lose(1);
+    await expect.poll(() => reader.lineage, { timeout: 5000 }).not.toBe(lineage);
+    await expect.poll(() => first.store.lineage).toBe(reader.lineage);
+    expect([idsOf(reader), first.ids(), errors[0]]).toEqual([[], [], REWOUND]);
+  });
+
+  it('begins again if all blocks and values are gone', async () => {
+    const { medium, first } = await afterLoss({ takeoverMs: 60 });
+    medium.lose(medium.last);
+    medium.values.clear();
+    await first.store.sync();
+    await expect.poll(() => first.store.role).toBe('writer');
+    await first.add('next');
+    expect((await open(medium)).ids()).toEqual(['next']);
+  });
+
+  it('does not load a snapshot of the lost end', async () => {
+    const medium = new BlockMedium();
+    const first = await open(medium);
+    await first.add('lost');
+    await first.store.saveSnapshot();
+    await first.store.close();
+    medium.lose(1);
+    const second = await open(medium);
+    await second.add('other');
+    const third = await open(medium);
+    expect([third.ids(), third.errors]).toEqual([['other'], [expect.objectContaining({ code: 'Damaged' })]]);
+  });
+
+  it('saves no snapshot of the lost end', async () => {
+    const { first } = await afterLoss();
+    await expect(first.store.saveSnapshot()).rejects.toEqual(REWOUND);
+  });
+
+  it('is not read as if it were the same', async () => {
+    const { medium } = await afterLoss();
+    const reader = await planOf(medium).follow();
+    medium.lose(1);
+    await (await open(medium)).add('other');
+    await expect(collect(reader.read(1))).rejects.toEqual(REWOUND);
+    await expect(reader.look()).rejects.toEqual(REWOUND);
+  });
+
+  it('is damaged if it has a block that was appended after a lost one', async () => {
+    const medium = new BlockMedium();
+    const first = await open(medium);
+    for (const id of ['a', 'b']) await first.add(id);
+    await first.store.close();
+    medium.blocks.set(2, encodeBlock({ ...decodeBlock(medium.blocks.get(2)!, 2), id: 'another' }));
+    await expect(open(medium)).rejects.toMatchObject({ code: 'Damaged', message: expect.stringContaining('block 3') });
+  });
+});
+
+it('renews the lineage on another timeline, also if no process has survived', async () => {
+  const medium = new BlockMedium();
+  const on = (timeline: string) => open(medium, {}, { timeline: () => Promise.resolve(timeline) });
+  const first = await on('1');
+  await first.add('kept');
+  await first.store.close();
+  const second = await on('2');
+  const third = await on('2');
+  expect([second.ids(), second.errors, third.errors]).toEqual([['kept'], [REWOUND], []]);
+  expect(second.store.lineage).not.toBe(first.store.lineage);
+  expect(third.store.lineage).toBe(second.store.lineage);
+});
+
+it('continues blocks of older releases, which have no predecessor or copy that of the block before', async () => {
+  const medium = new BlockMedium();
+  const first = await open(medium);
+  for (const id of ['a', 'b', 'c']) await first.add(id);
+  await first.store.close();
+  const blockAt = (index: number) => decodeBlock(medium.blocks.get(index)!, index);
+  medium.blocks.set(2, encodeBlock({ ...blockAt(2), previous: undefined }));
+  medium.blocks.set(4, encodeBlock({ ...blockAt(4), previous: blockAt(3).previous }));
+  const second = await open(medium);
+  await second.add('d');
+  expect([second.ids(), second.errors, second.store.lineage]).toEqual([['a', 'b', 'c', 'd'], [], first.store.lineage]);
+});
