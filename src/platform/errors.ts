@@ -31,6 +31,7 @@ export interface ErrorFields {
     | 'ReferenceViolation'
     | 'QuotaExceeded'
     | 'RowsChanged'
+    | 'ExpiredRowStuck'
     | 'EffectFailed'
     | 'ClockJumped'
     | 'DependencyChanged'

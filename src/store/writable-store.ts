@@ -6,6 +6,7 @@ import { AsyncTransactionRunner, type AnyAsyncBody } from '../txn/async/async-tr
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';
 import { undoTransaction, type AnyUndoOptions } from '../txn/undo/undo-transaction.js';
 import type { OutboxProcessor } from './effects/outbox-processor.js';
+import { WRITTEN_BATCHES, type WrittenBatches } from './history/actor-stacks.js';
 import { ProjectionRebuilder } from './projections/projection-rebuilder.js';
 import { eraseRow } from './erasure/erase-row.js';
 import { refusedError } from './erasure/erasure-log.js';
@@ -65,6 +66,12 @@ export class WritableStore extends ReadableStore {
   undo(point: number | Position, options: AnyUndoOptions = {}): unknown {
     const undo = undoTransaction(this.#parts, point, options);
     return this.#writer.transact(undo.body, undo.options);
+  }
+
+  /** For `undoStacks`. */
+  [WRITTEN_BATCHES](): WrittenBatches {
+    const { log, committer } = this.#parts;
+    return { log, committer, hasQueuedCalls: () => this.#writer.hasQueuedCalls === true };
   }
 
   with(body: AnyBody, options: AnyTransactOptions = NO_OPTIONS): unknown {

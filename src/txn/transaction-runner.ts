@@ -317,6 +317,7 @@ export class TransactionRunner {
     const facade = new this.#parts.classes.Transaction(tx);
     this.lastFacade = facade;
     const result = body(facade);
+    tx.readSet = undefined;
     const { abortReason } = tx;
     if (abortReason !== undefined) throw abortReason;
     if (isThenable(result)) throw asyncBody(result);

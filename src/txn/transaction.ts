@@ -41,7 +41,8 @@ export interface EventContext {
 /** A running transaction. It reads the head including its own writes. Its body gets a `PublicTransaction`. */
 export class OpenTransaction implements WriteContext {
   readonly version = Infinity;
-  readonly readSet = undefined;
+  /** Set while the body runs, if there are expired rows that it must not read. */
+  readSet: WriteContext['readSet'];
   readonly lineage: string;
   readonly offset: number;
   readonly at: number;

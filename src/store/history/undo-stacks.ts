@@ -1,10 +1,11 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import type { Batch } from '../../log/batch.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { isThenable } from '../../platform/promises.js';
+import { ChosenBatch } from '../../txn/undo/undo-transaction.js';
 import type { UndoOptions, Undone } from '../types/undo.js';
 import type { DurableStore, Store } from '../types/writable-store.js';
+import { ActorStacks, WRITTEN_BATCHES, type Stacks, type WrittenBatches } from './actor-stacks.js';
 
 /** For each user, named by `meta.actor`, the batches that can be undone and redone. */
 export interface UndoStacks<S extends Tables, E extends Events, R> {
@@ -13,9 +14,10 @@ export interface UndoStacks<S extends Tables, E extends Events, R> {
   /** The offsets of the user's undo batches that can be undone in turn, newest first. */
   redoable(actor: string): readonly number[];
   /**
-   * Undoes the newest of the `undoable` batches.
+   * Undoes the newest of the `undoable` batches, even if it still waits for the log.
    *
-   * @returns the result of `store.undo`, or undefined if there is nothing to undo
+   * @returns the result of `store.undo`, or undefined if there is nothing to undo. On a shared log, that may only
+   *   turn out later; the promise then resolves with undefined.
    * @throws what `store.undo` throws; the batch then remains `undoable`
    */
   undo<A = undefined>(actor: string, options?: UndoOptions<S, E, A>): R | undefined;
@@ -59,39 +61,29 @@ export function undoStacks(store: object, options: { readonly from?: number } = 
   checkOptions('undoStacks', options, ['from']);
   const { from = 0 } = options;
   if (!Number.isSafeInteger(from)) throw new MemoirError('OptionInvalid', `from must be an offset, got ${show(from)}`);
+  if (!(WRITTEN_BATCHES in store)) throw new MemoirError('OptionInvalid', 'undoStacks needs a store that has `undo`');
   return new LoggedStacks(store as UndoableStore, from);
 }
 
 /** What the stacks need of a store. */
 interface UndoableStore {
-  readonly lineage: string;
-  readonly head: number;
-  readonly floor: number;
-  batch(offset: number): Batch<Tables>;
-  undo(offset: number, options: object): unknown;
+  [WRITTEN_BATCHES](): WrittenBatches;
+  undo(batch: ChosenBatch, options: object): unknown;
 }
 
-/** Offsets of a user's batches, ascending. */
-interface Stacks {
-  readonly undo: number[];
-  readonly redo: number[];
-}
+/** Ends a transaction that finds nothing to undo when its turn comes. */
+class EmptyStack extends Error {}
 
 class LoggedStacks {
   readonly #store: UndoableStore;
-  readonly #byActor = new Map<string, Stacks>();
-  #lineage: string;
-  /** The next batch to read. */
-  #next: number;
-  /** The floor when `#sweep` ran last. */
-  #sweptFloor = 0;
-  /** Batches that a durable store is undoing. */
-  readonly #pending = new Set<number>();
+  readonly #stacks: ActorStacks;
+  readonly #hasQueuedCalls: () => boolean;
 
   constructor(store: UndoableStore, from: number) {
     this.#store = store;
-    this.#lineage = store.lineage;
-    this.#next = from;
+    const written = store[WRITTEN_BATCHES]();
+    this.#stacks = new ActorStacks(written, from);
+    this.#hasQueuedCalls = written.hasQueuedCalls;
   }
 
   undoable(actor: string): readonly number[] {
@@ -103,90 +95,29 @@ class LoggedStacks {
   }
 
   undo(actor: string, options?: UndoOptions<Tables>): unknown {
-    return this.#undoNewest(this.#stacksOf(actor).undo, actor, options);
+    return this.#undoNewest('undo', actor, options);
   }
 
   redo(actor: string, options?: UndoOptions<Tables>): unknown {
-    return this.#undoNewest(this.#stacksOf(actor).redo, actor, options);
+    return this.#undoNewest('redo', actor, options);
   }
 
-  #undoNewest(offsets: readonly number[], actor: string, options: UndoOptions<Tables> = {}): unknown {
-    const offset = offsets.findLast((one) => !this.#pending.has(one));
-    if (offset === undefined) return undefined;
-    const undone = this.#store.undo(offset, { ...options, meta: { ...options.meta, actor } });
-    if (isThenable(undone)) {
-      this.#pending.add(offset);
-      const settle = (): unknown => this.#pending.delete(offset);
-      undone.then(settle, settle);
-    }
-    return undone;
+  #undoNewest(stack: keyof Stacks, actor: string, options: UndoOptions<Tables> = {}): unknown {
+    if (this.#stacksOf(actor)[stack].length === 0 && !this.#hasQueuedCalls()) return undefined;
+    const newest = new ChosenBatch(() => {
+      const offset = this.#stacksOf(actor)[stack].at(-1);
+      if (offset === undefined) throw new EmptyStack();
+      return offset;
+    });
+    const undone = this.#store.undo(newest, { ...options, meta: { ...options.meta, actor } });
+    if (!isThenable(undone)) return undone;
+    return undone.then(undefined, (error: unknown) => {
+      if (!(error instanceof EmptyStack)) throw error;
+    });
   }
 
   #stacksOf(actor: unknown): Stacks {
-    if (typeof actor !== 'string')
-      throw new MemoirError('OptionInvalid', `the actor must be a string, as in \`meta\`, got ${show(actor)}`);
-    this.#readNewBatches();
-    const stacks = this.#byActor.get(actor);
-    if (stacks === undefined) return { undo: [], redo: [] };
-    dropBefore(stacks, this.#store.floor);
-    return stacks;
-  }
-
-  #readNewBatches(): void {
-    const { lineage, head, floor } = this.#store;
-    if (lineage !== this.#lineage) {
-      this.#byActor.clear();
-      [this.#lineage, this.#next, this.#sweptFloor] = [lineage, floor, floor];
-    }
-    for (let offset = Math.max(this.#next, floor); offset <= head; offset++) this.#add(this.#store.batch(offset));
-    this.#next = head + 1;
-    // Waits until as many batches have been removed as are left, so that it costs little per batch.
-    if (floor - this.#sweptFloor > head - floor) this.#sweep(floor);
-  }
-
-  #add({ offset, meta, changes, events }: Batch<Tables>): void {
-    const { actor, undoes } = meta;
-    const owner = typeof undoes === 'number' ? this.#remove(undoes) : undefined;
-    if (typeof actor !== 'string' || (changes.length === 0 && events.length === 0)) return;
-    let stacks = this.#byActor.get(actor);
-    if (stacks === undefined) this.#byActor.set(actor, (stacks = { undo: [], redo: [] }));
-    if (owner?.actor === actor) return void stacks[owner.other].push(offset);
-    stacks.undo.push(offset);
-    stacks.redo.length = 0;
-  }
-
-  /** Removes a batch that has been undone from the stacks of its user; returns the stack that its undo belongs to. */
-  #remove(offset: number): { readonly actor: string; readonly other: keyof Stacks } | undefined {
-    if (offset < this.#store.floor || offset > this.#store.head) return undefined;
-    const { actor } = this.#store.batch(offset).meta;
-    const stacks = actor === undefined ? undefined : this.#byActor.get(actor);
-    if (stacks === undefined) return undefined;
-    for (const [name, other] of [
-      ['undo', 'redo'],
-      ['redo', 'undo'],
-    ] as const) {
-      const at = stacks[name].lastIndexOf(offset);
-      if (at < 0) continue;
-      stacks[name].splice(at, 1);
-      return { actor: actor!, other };
-    }
-    return undefined;
-  }
-
-  /** Drops what retention has removed, for all users. */
-  #sweep(floor: number): void {
-    this.#sweptFloor = floor;
-    for (const [actor, stacks] of this.#byActor) {
-      dropBefore(stacks, floor);
-      if (stacks.undo.length + stacks.redo.length === 0) this.#byActor.delete(actor);
-    }
-  }
-}
-
-function dropBefore({ undo, redo }: Stacks, floor: number): void {
-  for (const offsets of [undo, redo]) {
-    if (offsets.length === 0 || offsets[0]! >= floor) continue;
-    const kept = offsets.findIndex((offset) => offset >= floor);
-    offsets.splice(0, kept < 0 ? offsets.length : kept);
+    if (typeof actor === 'string') return this.#stacks.of(actor);
+    throw new MemoirError('OptionInvalid', `the actor must be a string, as in \`meta\`, got ${show(actor)}`);
   }
 }

@@ -81,6 +81,10 @@ export class SharedWriter implements StoreWriter {
     }
   }
 
+  get hasQueuedCalls(): boolean {
+    return this.#calls.size > 0;
+  }
+
   checkWritable(): void {
     this.#parts.writer.checkWritable();
     this.#parts.election.checkWriter();

@@ -6,6 +6,8 @@ import type { RestoreOptions } from '../types/options.js';
 
 /** How a store commits: in memory at once, or to a log outside the process. */
 export interface StoreWriter {
+  /** True while there are calls of `transact` whose bodies may have yet to run. */
+  readonly hasQueuedCalls?: boolean;
   /** @throws `StoreClosed`; `LogRefused` if the log has failed; `PendingFull` */
   checkWritable(): void;
   /** Runs a transaction. Returns a promise if the log is outside the process. */

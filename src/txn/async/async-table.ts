@@ -169,7 +169,7 @@ export class AsyncTable extends UntypedTableReader {
     }
     this.#followReferences(own, mark, (references) => {
       loadReferenced(this.#context, references, this.table.name, before, row);
-      checkWrittenRow(all.engine, own.table, before, row);
+      checkWrittenRow(all.tx, own.table, before, row);
     });
     all.list.push({ table: this.table.name, row });
     return row;

@@ -112,6 +112,9 @@ export class AsyncTransactionRunner {
       while (conflict === undefined && !check.isDone) conflict = check.step();
       conflict ??= check.last();
       if (conflict !== undefined) return { conflict };
+      // A row that has expired meanwhile is in no batch if it could not be deleted.
+      const guard = expirer.guard(Infinity);
+      if (guard !== undefined) for (const { index, interval } of tx.readSet.reads()) guard.add(index, interval);
       const expect = afterOwnBatches(commit.expect, call.taken);
       const repeat = (target: PublicTransaction): unknown => {
         tx.repeat(target);

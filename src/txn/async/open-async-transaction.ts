@@ -39,7 +39,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
   readonly offset: number;
   readonly lineage: string;
   readonly filterRows: number;
-  readonly readSet = new ReadSet();
+  readonly readSet: ReadSet;
   readonly #start: AsyncTransactionStart;
   readonly #state: Engine['tables'];
   readonly #indexes: readonly TableIndex[];
@@ -64,6 +64,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     this.#start = start;
     this.version = committer.version;
     this.offset = committer.head;
+    this.readSet = start.parts.expirer.guard(this.version) ?? new ReadSet();
     this.lineage = log.lineage;
     this.filterRows = engine.filterRows;
     this.#state = engine.tables;

@@ -1,6 +1,4 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { messageOf } from '../../platform/error-message.js';
-import { MemoirError, show } from '../../platform/errors.js';
 import { isStackFull } from '../../platform/stack-guard.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import type { ExpiringTable } from '../../projections/tables/expiring-table.js';
@@ -8,6 +6,7 @@ import type { TableState } from '../../projections/tables/table-state.js';
 import { deleteRows } from '../references/delete-referrers.js';
 import type { OpenTransaction } from '../transaction.js';
 import { ExpiryClock, type ExpiryClockParts } from './expiry-clock.js';
+import { stuckRowError, StuckRowGuard, type StuckRow } from './stuck-rows.js';
 
 export interface ExpirerParts extends ExpiryClockParts {
   readonly engine: Engine;
@@ -29,6 +28,8 @@ export class Expirer {
   #next = Infinity;
   /** Rows that could not be deleted, which has been reported. */
   readonly #reported = new WeakSet<Row>();
+  /** The rows that the last transaction could not delete. */
+  #stuck: StuckRow[] = [];
   #isPaused = false;
 
   constructor(parts: ExpirerParts) {
@@ -70,7 +71,7 @@ export class Expirer {
   hasMore(rows: number, at: number): boolean {
     if (this.next() > at || rows === Infinity) return false;
     const { engine } = this.#parts;
-    const time = this.#timeFor(at);
+    const time = this.timeFor(at);
     return engine.expiring!.reduce((sum, table) => sum + table.count(engine.tables, time), 0) > rows;
   }
 
@@ -92,8 +93,10 @@ export class Expirer {
   expire(tx: OpenTransaction, isPortion = false): void {
     const { engine } = this.#parts;
     // What `next` remembers is right as long as the transaction has written nothing.
-    if (this.#isPaused || (engine.savepoint === 0 && this.next() > tx.at)) return;
-    const time = this.#timeFor(tx.at);
+    if (this.#isPaused) return;
+    if (this.#stuck.length > 0) this.#stuck = [];
+    if (engine.savepoint === 0 && this.next() > tx.at) return;
+    const time = this.timeFor(tx.at);
     const { bytes, changes } = tx;
     const deleted = { bytes: 0, changes: 0 };
     for (const expiring of engine.expiring!) {
@@ -108,6 +111,12 @@ export class Expirer {
     }
     [tx.bytes, tx.changes] = [bytes, changes];
     tx.expired = { writes: isPortion ? 0 : engine.savepoint, bytes: deleted.bytes };
+    tx.readSet = this.guard(tx.version);
+  }
+
+  /** A read set that refuses to read the expired rows which could not be deleted; undefined if there are none. */
+  guard(version: number): StuckRowGuard | undefined {
+    return this.#stuck.length === 0 ? undefined : new StuckRowGuard(this.#stuck, version);
   }
 
   /** Deletes a row and applies the `onDelete` of references. If that fails, the row remains, so that others can run. */
@@ -121,15 +130,16 @@ export class Expirer {
       if (isStackFull(cause)) throw tx.abort(cause);
       tx.engine.rollback(savepoint);
       [tx.bytes, tx.changes] = [0, 0];
+      const stuck = { table, key, row, cause };
+      this.#stuck.push(stuck);
       if (this.#reported.has(row)) return;
       this.#reported.add(row);
-      const problem = `${table.name} ${key.map(show).join(', ')} has expired, but cannot be deleted`;
-      const fields = { table: table.name, key, row, cause };
-      this.#parts.onError(new MemoirError('RowInvalid', `${problem}: ${messageOf(cause)}`, fields));
+      this.#parts.onError(stuckRowError(stuck, row));
     }
   }
 
-  #timeFor(at: number): number {
+  /** The time by which rows expire in a transaction with this time. */
+  timeFor(at: number): number {
     return this.#clock?.timeFor(at) ?? at;
   }
 }

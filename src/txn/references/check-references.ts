@@ -1,4 +1,5 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { prefixInterval } from '../../codecs/keys/key-range.js';
 import type { Key } from '../../codecs/keys/key.js';
 import type { MemoirError } from '../../platform/errors.js';
 import { tupleOf, type AnyChange } from '../../log/batch.js';
@@ -7,6 +8,7 @@ import {
   firstReferrer,
   isSameReference,
   missingKey,
+  referencedKey,
   type References,
   type TableReference,
 } from '../../projections/tables/references.js';
@@ -18,12 +20,16 @@ type Tables = Engine['tables'];
 
 /** Checks the references of a row that a statement has written. @throws `RowInvalid` */
 export function checkWrittenRow(
-  { tables, references }: Engine,
+  { engine: { tables, references }, readSet }: Pick<WriteContext, 'engine' | 'readSet'>,
   table: TableState,
   before: Row | undefined,
   row: Row,
 ): void {
   for (const reference of references?.from(table.name) ?? []) {
+    if (readSet !== undefined && (before === undefined || !isSameReference(reference, before, row))) {
+      const key = referencedKey(reference, row);
+      if (key !== undefined) readSet.add(tables.get(reference.target)!.primary, prefixInterval(key));
+    }
     if (reference.deferrable) continue;
     const error = brokenBy(tables, reference, before, row);
     if (error !== undefined) throw error;

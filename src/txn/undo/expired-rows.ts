@@ -1,13 +1,15 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
-import type { AnyBatch, AnyChange } from '../../log/batch.js';
+import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import type { Log } from '../../log/log.js';
+import { rowId } from '../../log/streams/net-changes.js';
 import type { Retention } from '../../projections/history/retention.js';
 import { historyOf } from '../../projections/history/row-history.js';
 import type { Engine } from '../../projections/tables/engine.js';
-import { missingKey, referencedKey, type TableReference } from '../../projections/tables/references.js';
+import { missingKey } from '../../projections/tables/references.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { Committer } from '../commit/committer.js';
+import { referencesFrom, rowsDeletedByExpiry } from './expired-changes.js';
 
 /** What knows how a row was deleted. */
 export interface DeletionParts {
@@ -17,46 +19,55 @@ export interface DeletionParts {
   readonly retention: Retention;
 }
 
-/** True if a row of a table expires at a time or earlier. */
-export function isExpired({ definition }: TableState, row: Row | undefined, at: number): boolean {
-  const until = definition.expires === undefined ? undefined : row?.[definition.expires];
-  return until !== undefined && until !== null && Number(until) <= at;
+interface MissingRow {
+  readonly table: TableState;
+  readonly key: Key;
 }
 
-/** True if a missing row was deleted because a row had expired to which it referred, directly or through others. */
-export function wasDeletedByExpiry(parts: DeletionParts, table: TableState, key: Key): boolean {
-  const { engine } = parts;
-  if (!canExpireWithOthers(engine, table.name)) return false;
-  const batch = deletionOf(parts, table, key);
-  const deleted = (name: string, one: Key): Row | undefined =>
-    batch?.changes.find((change) => change.after === undefined && isOf(change, engine.tables.get(name)!, one))?.before;
-  const found = [{ table, row: deleted(table.name, key) }];
-  for (const { table: at, row } of found) {
-    if (row === undefined) continue;
-    if (isExpired(at, row, batch!.at)) return true;
-    for (const reference of cascading(engine, at.name)) {
-      const to = referencedKey(reference, row);
-      const next = { table: engine.tables.get(reference.target)!, row: to && deleted(reference.target, to) };
-      if (!found.some((one) => one.row === next.row)) found.push(next);
+/** From this number of rows on, their deletions are searched for in one pass over the batches, not row by row. */
+const ONE_PASS_MIN = 16;
+
+/** The missing rows that were deleted because a row had expired to which they referred, directly or through others. */
+export function deletedByExpiry<A extends MissingRow>(parts: DeletionParts, missing: readonly A[]): ReadonlySet<A> {
+  const { engine, committer } = parts;
+  const rows = missing.filter(({ table }) => canExpireWithOthers(engine, table.name));
+  const deletions = rows.length < ONE_PASS_MIN ? undefined : newestBatches(committer, rows);
+  const expired = new Map<number, ReadonlySet<string>>();
+  const hasExpired = ({ table, key }: A): boolean => {
+    const id = rowId(table.name, key);
+    const batch = deletions?.get(id) ?? deletionOf(parts, table, key);
+    if (batch === undefined) return false;
+    if (!expired.has(batch.offset)) expired.set(batch.offset, rowsDeletedByExpiry(engine, batch.changes, batch.at));
+    return expired.get(batch.offset)!.has(id);
+  };
+  return new Set(rows.filter(hasExpired));
+}
+
+/** By the id of each row, the newest batch in memory that has changed it. */
+function newestBatches(committer: Committer, rows: readonly MissingRow[]): ReadonlyMap<string, AnyBatch> {
+  const wanted = new Set(rows.map(({ table, key }) => rowId(table.name, key)));
+  const found = new Map<string, AnyBatch>();
+  for (let offset = committer.head; wanted.size > 0; offset--) {
+    const batch = committer.find(offset);
+    if (batch === undefined) break;
+    for (const { table, key } of batch.changes) {
+      const id = rowId(table, tupleOf(key));
+      if (wanted.delete(id)) found.set(id, batch);
     }
   }
-  return false;
+  return found;
 }
 
 /** True if a row refers to a missing one with which it would have been deleted. */
-export function isOrphan({ tables, references }: Engine, { name }: TableState, row: Row): boolean {
-  return cascading({ references }, name).some((reference) => missingKey(tables, reference, row) !== undefined);
-}
-
-function cascading({ references }: Pick<Engine, 'references'>, table: string): readonly TableReference[] {
-  return references?.from(table).filter(({ onDelete }) => onDelete === 'cascade') ?? [];
+export function isOrphan(engine: Engine, { name }: TableState, row: Row): boolean {
+  return referencesFrom(engine, name, 'cascade').some((one) => missingKey(engine.tables, one, row) !== undefined);
 }
 
 function canExpireWithOthers(engine: Engine, name: string): boolean {
   const targets = new Set([name]);
   for (const table of targets) {
     if (engine.tables.get(table)!.definition.expires !== undefined) return true;
-    for (const { target } of cascading(engine, table)) targets.add(target);
+    for (const { target } of referencesFrom(engine, table, 'cascade')) targets.add(target);
   }
   return false;
 }

@@ -12,7 +12,8 @@ import type { OpenTransaction } from '../transaction.js';
 import { deleteRows } from '../references/delete-referrers.js';
 import { uniqueViolation } from '../writes/unique-violation-error.js';
 import { chargeWrite } from '../writes/write-context.js';
-import { isExpired, isOrphan, wasDeletedByExpiry, type DeletionParts } from './expired-rows.js';
+import { isExpired } from './expired-changes.js';
+import { deletedByExpiry, isOrphan, type DeletionParts } from './expired-rows.js';
 
 /** A row that a batch changed, with the values from before and after that batch. */
 interface ChangedRow {
@@ -20,8 +21,6 @@ interface ChangedRow {
   readonly key: Key;
   readonly before: Row | undefined;
   readonly after: Row | undefined;
-  /** True if the row was deleted with one that had expired. */
-  isExpiredWith?: boolean;
 }
 
 /**
@@ -46,20 +45,19 @@ export function revertRows(
     const table = tx.engine.tables.get(name)!;
     return { table, key: table.toPrimaryKey(key), before, after };
   });
-  const changed = rows.filter((one) => {
-    const { table, key, after } = one;
+  const different = rows.filter(({ table, key, after }) => {
     const row = table.rowByKey(key);
-    if (equalPlain(row, after)) return false;
-    if (row !== undefined) return true;
-    if (isExpired(table, after, tx.at)) return false;
-    return !(one.isExpiredWith = wasDeletedByExpiry(parts, table, key));
+    return !equalPlain(row, after) && (row !== undefined || !isExpired(table, after, tx.at));
   });
+  const missing = different.filter(({ table, key }) => table.rowByKey(key) === undefined);
+  const expiredWith = deletedByExpiry(parts, missing);
+  const changed = different.filter((row) => !expiredWith.has(row));
   if (changed.length > 0) throw changedSinceError(offset, changed);
   for (const row of rows.toReversed()) revertRow(tx, row);
   tx.referenceChecks = 'end';
   expire();
-  for (const { table, key, isExpiredWith } of rows) {
-    const row = isExpiredWith === true ? table.rowByKey(key) : undefined;
+  for (const { table, key } of expiredWith) {
+    const row = table.rowByKey(key);
     if (row !== undefined && isOrphan(tx.engine, table, row)) deleteRows(tx, table, [key]);
   }
   for (const { table, key } of rows) if (table.rowByKey(key) !== undefined) checkUniqueKeys(table, table.slotOf(key));

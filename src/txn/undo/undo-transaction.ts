@@ -7,6 +7,7 @@ import type { Committer } from '../commit/committer.js';
 import type { StoreMetadata } from '../metadata/store-metadata.js';
 import type { Outbox } from '../effects/outbox.js';
 import type { Expirer } from '../expiry/expirer.js';
+import { changesOfBody } from './expired-changes.js';
 import type { DeletionParts } from './expired-rows.js';
 import type { Projector } from '../projector.js';
 import type { AnyBody, AnyTransactOptions } from '../transaction-runner.js';
@@ -29,6 +30,12 @@ export interface UndoParts {
   readonly transactionParts: DeletionParts & { readonly expirer: Expirer };
 }
 
+/** A batch that is chosen whenever the transaction runs. On a shared log, it may run again after other batches. */
+export class ChosenBatch {
+  /** @param choose returns its offset, or throws */
+  constructor(readonly choose: () => number) {}
+}
+
 export interface UndoTransaction {
   readonly body: AnyBody;
   readonly options: AnyTransactOptions;
@@ -41,7 +48,11 @@ type Compensate = (tx: PublicTransaction, batch: AnyBatch) => unknown;
  *
  * @throws `OptionInvalid`, `OffsetInvalid`, `LineageChanged`
  */
-export function undoTransaction(parts: UndoParts, point: number | Position, given: AnyUndoOptions): UndoTransaction {
+export function undoTransaction(
+  parts: UndoParts,
+  point: number | Position | ChosenBatch,
+  given: AnyUndoOptions,
+): UndoTransaction {
   checkOptions('undo', given, ['meta', 'id', 'expect', 'compensate']);
   const { compensate, meta = {}, ...options } = given;
   if (compensate !== undefined && typeof compensate !== 'function')
@@ -49,7 +60,7 @@ export function undoTransaction(parts: UndoParts, point: number | Position, give
       'OptionInvalid',
       `compensate must be a function of tx and the batch, got ${show(compensate)}`,
     );
-  const undoes = offsetOf(parts.log, point);
+  let undoes = point instanceof ChosenBatch ? 0 : offsetOf(parts.log, point);
   return {
     body: (tx) => {
       const batch = readBatch(parts, undoes);
@@ -60,15 +71,30 @@ export function undoTransaction(parts: UndoParts, point: number | Position, give
       const isDerived = (table: string): boolean =>
         projector?.definitions.some(({ tables }) => tables.has(table)) === true ||
         settings.outbox?.tables.has(table) === true;
-      const changes = batch.changes.filter(({ table }) => !isDerived(table));
       const open = PublicTransaction.openOf(tx);
+      let changes: AnyBatch['changes'] = batch.changes.filter(({ table }) => !isDerived(table));
+      // After a jump of the clock, rows have not expired by the time of their batch.
+      if (open.engine.expiring !== undefined)
+        changes = changesOfBody(
+          open.engine,
+          changes,
+          Math.min(batch.at, parts.transactionParts.expirer.timeFor(open.at)),
+        );
       revertRows(open, parts.transactionParts, changes, undoes, () => {
         if (open.engine.expiring !== undefined) parts.transactionParts.expirer.expire(open);
       });
       return compensate === undefined ? undefined : (compensate as Compensate)(tx, batch);
     },
-    // `transact` refuses metadata of other types.
-    options: { ...options, meta: isPlainObject(meta) ? { ...meta, undoes } : meta, evenEmpty: true },
+    options: {
+      ...options,
+      evenEmpty: true,
+      // Each run reads it before the body.
+      get meta(): unknown {
+        if (point instanceof ChosenBatch) undoes = point.choose();
+        // `transact` refuses metadata of other types.
+        return isPlainObject(meta) ? { ...meta, undoes } : meta;
+      },
+    },
   };
 }
 

@@ -2,6 +2,7 @@ import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { isStackFull } from '../../platform/stack-guard.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { prefixInterval } from '../../codecs/keys/key-range.js';
 import { compareKeys, toKey, type Key } from '../../codecs/keys/key.js';
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import { isPlainObject, refuseHiddenData } from '../../codecs/values/plain-data.js';
@@ -68,6 +69,7 @@ export class UntypedTableWriter extends UntypedTableReader {
 
   #update(key: unknown, change: unknown): Row {
     const own = this.table.toPrimaryKey(key);
+    this.#tx.readSet?.add(this.table.primary, prefixInterval(own));
     const slot = this.table.slotToWrite(own, false);
     const before = (slot < 0 ? undefined : this.table.rows.at(slot)) ?? this.notFound(PRIMARY, own);
     const normal =

@@ -1,7 +1,9 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, openStore, readSnapshot, table, undoStacks } from '../../../../src/index.js';
+import { createStore, openStore, readSnapshot, table, undoStacks, type DurableStore } from '../../../../src/index.js';
+import { sharedLog } from '../../../../src/log-shared.js';
+import { BlockMedium } from '../../../support/memory-block-store.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 
@@ -119,5 +121,65 @@ describe('undoStacks', () => {
     await stacks.redo('ada');
     expect([stacks.undoable('ada'), stacks.redoable('ada')]).toEqual([[6, 1], [4]]);
     await store.close();
+  });
+});
+
+describe('undoStacks with transactions that wait for the log', () => {
+  const writer = (store: Pick<DurableStore<typeof tables>, 'transact'>, actor: string) => (id: string) =>
+    store.transact((tx) => tx.notes.put({ id, text: id }), { meta: { actor } });
+  const idsIn = (store: Pick<DurableStore<typeof tables>, 'now'>) => [...store.now().notes.scan()].map(({ id }) => id);
+
+  it('undoes and redoes them in the order of the calls', async () => {
+    await using store = await openStore({ tables, log: new MemoryMedium().plan() });
+    const [stacks, write] = [undoStacks(store), writer(store, 'ada')];
+    await write('old');
+    await Promise.all([write('new'), stacks.undo('ada')]);
+    expect(idsIn(store)).toEqual(['old']);
+    await Promise.all([stacks.undo('ada'), stacks.redo('ada')]);
+    expect(idsIn(store)).toEqual(['old']);
+    const last = write('last');
+    expect([stacks.redo('ada'), stacks.undoable('ada')]).toEqual([undefined, [6, 5]]);
+    await last;
+  });
+
+  it('undoes the right batch when another process takes its offset', async () => {
+    const medium = new BlockMedium();
+    const join = () =>
+      openStore({ tables, log: sharedLog(() => Promise.resolve(medium.open()), { name: 'notes', writers: 'many' }) });
+    await using one = await join();
+    await using other = await join();
+    const work = async (store: typeof one, actor: string) => {
+      const [stacks, write] = [undoStacks(store), writer(store, actor)];
+      await Promise.all([write(`${actor} x`), stacks.undo(actor)]);
+      for (let i = 0; i < 5; i++) await Promise.all([write(`${actor} ${i}`), write(`${actor} x`), stacks.undo(actor)]);
+      return stacks;
+    };
+    const [stacks] = await Promise.all([work(one, 'ada'), work(other, 'bob')]);
+    await one.sync();
+    expect(idsIn(one)).toEqual(['ada', 'bob'].flatMap((actor) => [0, 1, 2, 3, 4].map((i) => `${actor} ${i}`)));
+    const fresh = undoStacks(one);
+    for (const actor of ['ada', 'bob'])
+      expect([stacks.undoable(actor), stacks.redoable(actor)]).toEqual([fresh.undoable(actor), fresh.redoable(actor)]);
+    expect((await Promise.all([writer(one, 'ada')('y'), stacks.undo('eve')]))[1]).toBeUndefined();
+  });
+});
+
+describe('undoStacks after the history has changed', () => {
+  it('forgets the batches that a restore has replaced within the lineage', async () => {
+    const { store, write, stacks } = open();
+    const snapshot = await store.snapshot().toBytes();
+    write('ada', 'a', 'a1');
+    expect(stacks.undoable('ada')).toEqual([1]);
+    await store.restore(snapshot, { lineage: store.lineage });
+    write('bob', 'b', 'b1');
+    expect([stacks.undoable('ada'), stacks.undoable('bob')]).toEqual([[], [1]]);
+  });
+
+  it('begins at `from`, even if it is asked before', () => {
+    const { store, write } = open();
+    const stacks = undoStacks(store, { from: 2 });
+    expect(stacks.undoable('ada')).toEqual([]);
+    for (const text of ['a1', 'a2']) write('ada', 'a', text);
+    expect(stacks.undoable('ada')).toEqual([2]);
   });
 });
