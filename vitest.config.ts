@@ -210,6 +210,10 @@ export default defineConfig({
         setupFiles: ['test/support/check-stores.ts'],
         testTimeout: 120_000,
       }),
+      project('model', {
+        include: ['test/model/*.test.ts'],
+        testTimeout: 0, // each step of a program has a time limit
+      }),
       project('differential', {
         include: ['test/differential/**/*.test.ts'],
         globalSetup: ['test/differential/build.ts'],

@@ -1,7 +1,7 @@
 const { env } = process;
 
 /** Each makes some tests run for longer: see the scripts in package.json. */
-const isLongRun = ['MEMOIR_RUNS', 'MEMOIR_ROUNDS', 'MEMOIR_LIVES', 'MEMOIR_SEEDS'].some((name) => name in env);
+const isLongRun = ['RUNS', 'ROUNDS', 'LIVES', 'SEEDS', 'PROGRAMS'].some((name) => `MEMOIR_${name}` in env);
 
 /**
  * The seed of random tests: `MEMOIR_SEED` if it is set, a new one in long runs, and otherwise always the same, so that

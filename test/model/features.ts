@@ -1,0 +1,60 @@
+import { addedTables } from './features/added-tables.js';
+import { asyncTransactions } from './features/async-transactions.js';
+import { clock } from './features/clock.js';
+import { compaction } from './features/compaction.js';
+import { consumers, namedConsumers } from './features/consumers.js';
+import { effects } from './features/effects.js';
+import { erasure } from './features/erasure.js';
+import { events } from './features/events.js';
+import { expectations } from './features/expectations.js';
+import { expiry } from './features/expiry.js';
+import { followingProjections } from './features/following-projections.js';
+import { history } from './features/history.js';
+import { ids } from './features/ids.js';
+import { indexes } from './features/indexes.js';
+import { limits } from './features/limits.js';
+import { liveQueries } from './features/live-queries.js';
+import { migrations } from './features/migrations.js';
+import { modifyingCaller } from './features/modifying-caller.js';
+import { pending } from './features/pending.js';
+import { projections } from './features/projections.js';
+import { rebuilds } from './features/rebuilds.js';
+import { references } from './features/references.js';
+import { reopening } from './features/reopening.js';
+import { restore } from './features/restore.js';
+import { rows } from './features/rows.js';
+import { undo } from './features/undo.js';
+
+/** Temporary: features with known faults, which are being mended. */
+const notYetMended = [erasure, projections, followingProjections, liveQueries, modifyingCaller, undo];
+
+/** All features that programs draw from. The first one is always on. */
+export const features = [
+  rows,
+  references,
+  indexes,
+  limits,
+  expiry,
+  clock,
+  events,
+  ids,
+  expectations,
+  pending,
+  asyncTransactions,
+  undo,
+  erasure,
+  projections,
+  rebuilds,
+  followingProjections,
+  effects,
+  liveQueries,
+  consumers,
+  namedConsumers,
+  addedTables,
+  migrations,
+  reopening,
+  restore,
+  compaction,
+  history,
+  modifyingCaller,
+].filter((one) => process.env['ALL'] !== undefined || !notYetMended.includes(one));

@@ -1,0 +1,38 @@
+// History that is dropped by `keep` or `compact`, or kept as checkpoints in place of rows.
+import { feature } from '../harness/feature.js';
+import { WRITABLE } from '../harness/kinds.js';
+import { expectTrue } from '../harness/match.js';
+import { step } from '../harness/part.js';
+
+export const compaction = feature({
+  name: 'compaction',
+  settings: (random) => ({
+    keep: random.pick([3, 8, 1000]),
+    ...(random.bool(0.5) && { history: { batches: 2, checkpointEvery: 4 } }),
+    ...(random.bool(0.5) && { snapshotEvery: { batches: 6 } }),
+  }),
+  start(world, tookEffect, { keep, history, snapshotEvery }) {
+    const { model } = world;
+    return {
+      options: () => ({ keep: { batches: keep }, ...(history && { history: { ...history } }) }),
+      logOptions: () => (snapshotEvery === undefined ? {} : { snapshotEvery }),
+      steps: {
+        compact: step({
+          kinds: WRITABLE,
+          draw: (random) => random.below(6),
+          run(back) {
+            const before = Math.max(1, model.head - back);
+            world.writer.compact(before);
+            model.keptFrom = Math.max(model.keptFrom, before);
+          },
+        }),
+      },
+      check() {
+        const { floor } = world.writer;
+        model.keptFrom = Math.max(model.keptFrom, model.head - keep + 1);
+        if (floor > 1) tookEffect();
+        expectTrue('batches are dropped too early', floor <= model.keptFrom || world.kind === 'state machine', floor);
+      },
+    };
+  },
+});

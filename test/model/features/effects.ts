@@ -1,0 +1,110 @@
+// Each event of a committed batch is delivered, in the order of its stream, whatever the receiver has done before.
+import { effects as defineEffects, MemoirError } from '../../../src/index.js';
+import { feature } from '../harness/feature.js';
+import { WRITABLE } from '../harness/kinds.js';
+import { expectMatch, expectTrue, Pattern } from '../harness/match.js';
+import { attemptAsync, signal, until } from '../harness/outcome.js';
+import { step } from '../harness/part.js';
+import type { Row } from '../harness/store-types.js';
+import { eventTypes } from './events.js';
+
+/** A slow receiver answers with an error when it is set to something else. */
+type Receiver = 'up' | 'down' | 'slow';
+
+const FAILED = 'cannot send: ';
+
+export const effects = feature({
+  name: 'effects',
+  kinds: WRITABLE,
+  start(world, tookEffect) {
+    const { model } = world;
+    let [receiver, answer, erasures] = ['up' as Receiver, signal(), 0];
+    const delivered = new Set<unknown>();
+    const unchecked: { readonly data: Row; readonly erasures: number }[] = [];
+
+    async function send({ data }: { data: Row }): Promise<void> {
+      const copy = world.share(data);
+      if (receiver === 'up') return void unchecked.push({ data: copy, erasures });
+      if (receiver === 'slow') await answer.promise;
+      throw new Error(FAILED + String(copy['text']));
+    }
+
+    async function setReceiver(next: Receiver): Promise<void> {
+      receiver = next;
+      answer.resolve();
+      answer = signal();
+      if (next === 'slow') return;
+      // What was under way fails first.
+      await world.settle();
+      checkParked();
+      if (next === 'down') return;
+      for (const { key } of world.writer.effects.parked()) await world.writer.effects.retry(key);
+    }
+
+    function checkDeliveries(): void {
+      const all = model.events();
+      for (const one of unchecked.splice(0)) {
+        const event = all.find(({ data }) => data['no'] === one.data['no']);
+        expectTrue('an event is delivered that was not committed', event !== undefined, one.data);
+        if (one.erasures === erasures) expectMatch('a delivered event', one.data, event.data);
+        const earlier = all.filter(({ stream, position }) => stream === event.stream && position! < event.position!);
+        expectTrue(
+          'a delivery overtakes another',
+          earlier.every(({ data }) => delivered.has(data['no'])),
+          one.data,
+        );
+        delivered.add(one.data['no']);
+        tookEffect();
+      }
+    }
+
+    function checkParked(): void {
+      for (const { event, parked } of world.share(world.writer.effects.parked())) {
+        const { data } = model.events().find((one) => one.data['no'] === event.data['no'])!;
+        expectMatch('a parked event', event.data, data);
+        if (data['text'] instanceof Pattern) expectMatch('the error of a parked event', parked!.error, data['text']);
+      }
+    }
+
+    /** After a restore, and in a store that starts from a snapshot, effects wait. */
+    const resume = async (): Promise<void> =>
+      void (await attemptAsync(() => world.writer.effects.resume('mails', { from: 'earliest' })));
+
+    return {
+      options: () => ({
+        events: eventTypes,
+        effects: [defineEffects({ name: 'mails', events: eventTypes, on: { Noted: send }, retry: { times: 0 } })],
+      }),
+      steps: {
+        'set the receiver': step({
+          weight: 2,
+          draw: (random) => random.pick<Receiver>(['up', 'down', 'slow']),
+          run: setReceiver,
+        }),
+      },
+      async settle() {
+        if (receiver !== 'slow') await world.writer.effects.idle();
+      },
+      check() {
+        checkDeliveries();
+        checkParked();
+      },
+      async finish() {
+        await setReceiver('up');
+        await until('all events are delivered', () => world.writer.effects.due().length === 0);
+        await world.check();
+        const lost = model.events().filter(({ data }) => !delivered.has(data['no']));
+        expectTrue('an event is never delivered', lost.length === 0, lost);
+      },
+      onErased: () => void erasures++,
+      onOpened: resume,
+      onRestored: resume,
+      onClosing() {
+        if (receiver === 'slow') receiver = 'down';
+        answer.resolve();
+      },
+      expectsError: (error) =>
+        String(error).includes(FAILED) || (error instanceof MemoirError && /effect.*mails/.test(error.message)),
+    };
+  },
+});

@@ -1,0 +1,76 @@
+// What an erasure does to the texts of events and `meta` that declare nothing. Its search is exact in the clear cases;
+// in the others, the model accepts any text.
+import { Pattern } from '../harness/match.js';
+import { rowsOf, type Model } from '../harness/model.js';
+import type { Row } from '../harness/store-types.js';
+
+interface OldTexts {
+  /** All that the erased fields have had. */
+  readonly all: readonly string[];
+  /** Those that the store still knows, that are long enough, and that no other row has had in the same field. */
+  readonly certain: readonly string[];
+  /** What other rows have had in these fields. */
+  readonly ofOthers: readonly string[];
+  /** The part of that which the store still knows. */
+  readonly spared: readonly string[];
+}
+
+/** A text that an erasure may have changed, and that lacks some words for certain. */
+class Scrubbed extends Pattern {
+  constructor(
+    readonly original: string,
+    readonly gone: readonly string[],
+  ) {
+    super();
+  }
+
+  accepts(actual: unknown): boolean {
+    return typeof actual === 'string' && !this.gone.some((text) => hasWords(actual, text));
+  }
+
+  /** The most that can be left of it. */
+  toJSON(): string {
+    return this.gone.reduce((rest, text) => rest.replaceAll(wholeWords(text), ''), this.original);
+  }
+}
+
+const wholeWords = (text: string): RegExp => new RegExp(`\\b${text.replaceAll('.', '\\.')}\\b`, 'gi');
+const hasWords = (text: string, words: string): boolean => wholeWords(words).test(text);
+
+/** @param floor the oldest batch that the store has for certain */
+export function oldTextsOf(
+  { entries }: Model,
+  { table, key, fields }: { table: string; key: string; fields: Row | undefined },
+  floor: number,
+): OldTexts {
+  const textsFrom = (offset: number, isOwn: boolean): string[] => {
+    const rows = entries.slice(offset).flatMap(({ state }) => rowsOf(state, table));
+    const values = rows
+      .filter((row) => (row['id'] === key) === isOwn)
+      .flatMap((row) => Object.keys(fields ?? row).map((name) => row[name]));
+    return [...new Set(values.filter((value) => typeof value === 'string'))];
+  };
+  const ofOthers = textsFrom(0, false);
+  const isSearched = (text: string): boolean =>
+    text.length >= 4 && !ofOthers.includes(text) && !Object.values(fields ?? {}).includes(text);
+  const certain = textsFrom(floor - 1, true).filter(isSearched);
+  return { all: textsFrom(0, true), certain, ofOthers, spared: textsFrom(floor - 1, false) };
+}
+
+export function scrubTexts(model: Model, { all, certain, ofOthers, spared }: OldTexts): void {
+  function scrub(value: unknown): unknown {
+    if (typeof value !== 'string' && !(value instanceof Scrubbed)) return value;
+    const { original, gone } = typeof value === 'string' ? { original: value, gone: [] } : value;
+    if (!all.some((text) => hasWords(original, text))) return value;
+    if (spared.includes(original) && !all.some((text) => text === original)) return value;
+    const isInOther = (text: string): boolean =>
+      ofOthers.some((other) => hasWords(other, text) && hasWords(original, other));
+    return new Scrubbed(original, [...gone, ...certain.filter((text) => hasWords(original, text) && !isInOther(text))]);
+  }
+  const scrubAll = (row: Row): Row => Object.fromEntries(Object.entries(row).map(([name, one]) => [name, scrub(one)]));
+  model.entries = model.entries.map((entry) => ({
+    ...entry,
+    meta: entry.meta && scrubAll(entry.meta),
+    events: entry.events.map((event) => ({ ...event, data: scrubAll(event.data) })),
+  }));
+}

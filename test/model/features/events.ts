@@ -1,0 +1,70 @@
+import * as t from 'io-ts';
+
+import { feature } from '../harness/feature.js';
+import { expectMatch, expectTrue } from '../harness/match.js';
+import { attempt } from '../harness/outcome.js';
+import { statement, step } from '../harness/part.js';
+import { TEXTS } from './rows.js';
+
+export const STREAMS = ['north', 'north-east'];
+
+/** `no` tells the events of a program apart. */
+export const eventTypes = { Noted: t.strict({ no: t.number, text: t.string, amount: t.number }) };
+
+export const events = feature({
+  name: 'events',
+  start(world, tookEffect) {
+    const { model } = world;
+    const eventsOf = (name: string) => model.events().filter(({ stream }) => stream === name);
+    let drawn = 0;
+
+    function read(name: string): void {
+      for (const store of world.stores) {
+        const stream = store.stream(name);
+        const all = eventsOf(name);
+        const missing = all.slice(0, stream.floor - 1).filter(({ offset }) => offset >= store.floor);
+        expectTrue('a stream lacks events of batches that are kept', missing.length === 0, missing);
+        const found = world.share([...stream.read({ from: stream.floor })]);
+        const expected = all.slice(stream.floor - 1);
+        expectMatch(
+          'the events of a stream',
+          found.map(({ data, position }) => ({ data, position })),
+          expected.map(({ data, position }) => ({ data, position })),
+        );
+        if (stream.floor === 1) continue;
+        expectMatch('reading dropped events', attempt(() => [...stream.read({ from: 1 })]).code, 'OffsetCompacted');
+      }
+    }
+
+    return {
+      options: () => ({ events: eventTypes }),
+      statements: {
+        emit: statement({
+          weight: 4,
+          draw: (random) => ({
+            data: { no: ++drawn, text: random.pick(TEXTS), amount: random.between(1, 6) },
+            ...(random.bool(0.8) && { stream: random.pick(STREAMS) }),
+          }),
+          run(tx, { data, ...options }) {
+            const passed = { ...data };
+            tx.emit('Noted', passed, options);
+            world.share(passed, 'argument');
+            tookEffect();
+          },
+        }),
+        'stream head': statement({
+          weight: 0.5,
+          draw: (random) => random.pick(STREAMS),
+          run: (tx, name) => tx.stream(name).head,
+        }),
+      },
+      steps: { 'read a stream': step({ draw: (random) => random.pick(STREAMS), run: read }) },
+      check() {
+        for (const name of STREAMS)
+          for (const store of world.stores)
+            expectMatch('the head of a stream', store.stream(name).head, eventsOf(name).length);
+      },
+      finish: () => STREAMS.forEach(read),
+    };
+  },
+});

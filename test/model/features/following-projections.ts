@@ -1,0 +1,41 @@
+// Projections that run at their own pace, by `store.project`.
+import type { ProjectedStore } from '../../../src/index.js';
+import { feature } from '../harness/feature.js';
+import { expectMatch } from '../harness/match.js';
+import { until } from '../harness/outcome.js';
+import { step } from '../harness/part.js';
+import type { Tables } from '../harness/store-types.js';
+import { checkFold, FOLDS, type FoldName } from './folds.js';
+
+export const followingProjections = feature({
+  name: 'following projections',
+  start(world, tookEffect) {
+    const followers = new Map<FoldName, ProjectedStore<Tables>>();
+    return {
+      steps: {
+        'start or stop a projection': step({
+          weight: 1.5,
+          draw: (random) => random.pick<FoldName>(['cities', 'totals']),
+          async run(name) {
+            const running = followers.get(name);
+            if (followers.delete(name)) return running!.close();
+            followers.set(name, (await world.reader.project(FOLDS[name].define(world.tables, 0) as never)) as never);
+          },
+        }),
+      },
+      async check() {
+        for (const [name, follower] of followers) {
+          const isLevel = (): boolean => follower.head === world.reader.head && follower.lag === 0;
+          await until('a projection catches up', () => follower.failure !== undefined || isLevel());
+          expectMatch('the failures of a projection', [follower.failure, follower.parked], [undefined, []]);
+          follower.read((db) => checkFold(name, db, world.model.last.state, 0));
+          tookEffect();
+        }
+      },
+      onClosing() {
+        for (const follower of followers.values()) follower.close();
+        followers.clear();
+      },
+    };
+  },
+});

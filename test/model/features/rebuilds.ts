@@ -1,0 +1,55 @@
+// A projection of events, which can only be built from the log, and whose version changes while the store runs.
+import * as t from 'io-ts';
+
+import { valueProjection } from '../../../src/index.js';
+import { feature } from '../harness/feature.js';
+import { ALONE } from '../harness/kinds.js';
+import { expectMatch, expectTrue } from '../harness/match.js';
+import { attemptAsync } from '../harness/outcome.js';
+import { step } from '../harness/part.js';
+import { eventTypes } from './events.js';
+
+const revenue = (version: number) =>
+  valueProjection({
+    name: 'revenue',
+    version,
+    events: eventTypes,
+    value: t.number,
+    initial: 0,
+    on: { Noted: (total, { data }) => total + version * data.amount },
+  });
+
+export const rebuilds = feature({
+  name: 'rebuilds',
+  kinds: ALONE,
+  start(world, tookEffect) {
+    const { model } = world;
+    let [version, since] = [1, 0];
+    return {
+      options: () => ({ events: eventTypes, projections: [revenue(version)] }),
+      steps: {
+        rebuild: step({
+          overlaps: true,
+          async run() {
+            const outcome = await attemptAsync(() => world.writer.rebuild(revenue(version + 1)));
+            if (outcome.value === undefined)
+              return expectTrue(
+                'a rebuild fails',
+                outcome.code === 'OffsetCompacted' && world.writer.floor > 1,
+                outcome,
+              );
+            [version, since] = [version + 1, outcome.value.offset];
+            world.redefinitions++;
+            tookEffect();
+          },
+        }),
+      },
+      onRestored: () => void (since = Math.min(since, model.head)),
+      checkView(db, offset) {
+        if (offset < since) return;
+        const total = model.events(offset).reduce((sum, { data }) => sum + version * (data['amount'] as number), 0);
+        world.unlessStale(offset, () => expectMatch('the revenue', db['revenue']!.get('value')?.['value'] ?? 0, total));
+      },
+    };
+  },
+});

@@ -1,0 +1,51 @@
+import { feature } from '../harness/feature.js';
+import { expectTrue } from '../harness/match.js';
+import type { Entry } from '../harness/model.js';
+import { attemptAsync } from '../harness/outcome.js';
+import { step } from '../harness/part.js';
+
+interface Taken {
+  readonly bytes: Uint8Array;
+  readonly entries: readonly Entry[];
+  readonly redefinitions: number;
+  readonly migrations: number;
+}
+
+export const restore = feature({
+  name: 'restore',
+  start(world, tookEffect) {
+    const { model } = world;
+    let taken: Taken | undefined;
+
+    async function take(): Promise<void> {
+      const { entries } = model;
+      const bytes = await world.deployment.snapshot();
+      taken = { bytes, entries, redefinitions: world.redefinitions, migrations: world.migrations.length };
+    }
+
+    async function load({ bytes, entries, redefinitions, migrations }: Taken): Promise<void> {
+      const passed = bytes.slice();
+      const outcome = await attemptAsync(() => world.deployment.restore(passed));
+      world.share(passed, 'argument');
+      await world.transactions.verify();
+      if (outcome.code !== undefined) {
+        const mayNotFit = redefinitions < world.redefinitions && /ProjectionStale|UniqueViolation/.test(outcome.code);
+        return expectTrue('a restore fails', mayNotFit, outcome);
+      }
+      model.entries = entries;
+      for (const migration of world.migrations.slice(migrations)) model.rewriteRows(migration);
+      model.keptFrom = model.head + 1;
+      await world.catchUp();
+      world.derivedFrom = world.writer.head;
+      for (const part of world.parts) await part.onRestored?.();
+      tookEffect();
+    }
+
+    return {
+      steps: {
+        'take a snapshot': step({ run: take }),
+        restore: step({ weight: 1.5, run: () => (taken === undefined ? take() : load(taken)) }),
+      },
+    };
+  },
+});

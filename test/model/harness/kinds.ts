@@ -1,0 +1,160 @@
+// The kinds of store. Each has one that the program writes to, and one that it reads from; in some they are the same.
+import * as t from 'io-ts';
+
+import { commandOn, createFsm } from '../../../src/fsm.js';
+import { createStore, openReplica, openStore, readSnapshot } from '../../../src/index.js';
+import { fileLog } from '../../../src/log-file.js';
+import { sharedLog } from '../../../src/log-shared.js';
+import { fastDisk } from '../../support/fast-disk.js';
+import type { BlockMedium } from '../../support/memory-block-store.js';
+import { expectMatch } from './match.js';
+import { Refusal } from './outcome.js';
+import type { Committed, Store, Tables, Tx } from './store-types.js';
+
+/** What the stores of a program are opened with. */
+export interface Site {
+  /** Returns new objects each time, with the same content. */
+  options(): Record<string, unknown>;
+  logOptions(): object;
+  now(): number;
+  /** An empty folder, the same in all calls. */
+  dir(): string;
+  readonly medium: BlockMedium;
+}
+
+export interface Deployment {
+  /** The first one is written to, the last one is read from. */
+  readonly stores: Store[];
+  transact(body: (tx: Tx) => unknown, options: object): Committed | Promise<Committed>;
+  snapshot(): Promise<Uint8Array>;
+  restore(snapshot: Uint8Array): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** @param snapshot the state to begin with, for kinds without a log */
+type Open = (site: Site, snapshot?: Uint8Array) => Promise<Deployment>;
+
+function deploymentOf(...opened: readonly unknown[]): Deployment {
+  const stores = opened.slice() as Store[];
+  return {
+    stores,
+    transact: (body, options) => stores[0]!.transact(body, options),
+    snapshot: () => stores[0]!.snapshot().toBytes(),
+    restore: (snapshot) => stores[0]!.restore(snapshot),
+    async close() {
+      for (const store of stores.toReversed()) await store.close();
+    },
+  };
+}
+
+const inMemory: Open = async (site, bytes) => {
+  const snapshot = bytes && (await readSnapshot(bytes));
+  const store = createStore(Object.assign(site.options(), snapshot && { snapshot }) as never);
+  return { ...deploymentOf(store), restore: (other) => store.restore(other, { projections: 'build' }) };
+};
+
+function openFolder(site: Site, options: object, host: object = { disk: fastDisk }): Promise<unknown> {
+  const log = fileLog({ dir: site.dir(), fsync: 'never', segmentBytes: 1500, host, ...site.logOptions() });
+  return openStore(Object.assign(options, { log }) as never);
+}
+
+/** Leaves out the options that only stores with transactions of their own have. */
+function following(options: Record<string, unknown>): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(options).filter(([name]) => !['expiry', 'clockJumpMax'].includes(name)));
+}
+
+const withReader: Open = async (site) => {
+  // On the usual disk, files stay long enough for the reader.
+  const writer = await openFolder(site, site.options(), {});
+  return deploymentOf(writer, await openFolder(site, { ...following(site.options()), readOnly: true }, {}));
+};
+
+const sharedBy =
+  (writers: 'one' | 'many'): Open =>
+  async (site) => {
+    const open = (): Promise<unknown> => {
+      // A busy machine must not look like a writer that has failed. With many writers, only effects wait for a
+      // takeover: when a restored snapshot names a process that is gone.
+      const options = { name: 'model', writers, takeoverMs: writers === 'one' ? 600_000 : 500, ...site.logOptions() };
+      const log = sharedLog(() => Promise.resolve(site.medium.open()), options);
+      return openStore(Object.assign(site.options(), { log }) as never);
+    };
+    return deploymentOf(await open(), await open());
+  };
+
+const withReplica: Open = async (site, snapshot) => {
+  const source = await inMemory(site, snapshot);
+  const [writer] = source.stores as [Store];
+  const replica = openReplica(following(site.options()) as never);
+  await replica.restore(await source.snapshot());
+  const follow = () =>
+    writer.changes({ from: replica.store.head + 1 }).subscribe((batch) => replica.apply(batch as never));
+  let subscription = follow();
+  return {
+    ...deploymentOf(writer, replica.store),
+    async restore(bytes) {
+      subscription.unsubscribe();
+      try {
+        await source.restore(bytes);
+        await replica.restore(await source.snapshot());
+      } finally {
+        subscription = follow();
+      }
+    },
+    async close() {
+      await source.close();
+      replica.close();
+    },
+  };
+};
+
+/** Two nodes, of which the second keeps next to no history. A command is the number of a body. */
+const stateMachines: Open = async (site, snapshot) => {
+  const bodies: ((tx: Tx) => unknown)[] = [];
+  const nodes = [{}, { keep: { batches: 2 } }].map((own) => {
+    const { clock: _, ...options } = following(site.options());
+    const run = commandOn(options['tables'] as Tables)(t.number, (tx, body) => bodies[body]!(tx as never) as never);
+    return createFsm<Tables, { run: typeof run }>({ ...options, ...own, lineage: 'model', commands: { run } } as never);
+  });
+  const [leader] = nodes as [(typeof nodes)[0]];
+  const restore = async (bytes: Uint8Array): Promise<void> => {
+    for (const node of nodes) await node.restore(bytes);
+  };
+  if (snapshot !== undefined) await restore(snapshot);
+  return {
+    ...deploymentOf(...nodes.map((node) => node.store).toReversed()),
+    transact(body) {
+      const data = leader.encode('run', bodies.push(body) - 1, { at: site.now() });
+      // Raft uses some indexes for itself.
+      const entry = { index: leader.appliedIndex + 2, term: 1, data };
+      const [answer, other] = nodes.map((node) => node.apply(entry));
+      expectMatch('the answer of another node', other, answer);
+      if (answer?.status === 'accepted') return { offset: answer.offset, result: answer.value };
+      throw new Refusal(answer?.status === 'rejected' ? answer.code : String(answer?.status));
+    },
+    restore,
+    close: () => Promise.resolve(nodes.forEach((node) => node.close())),
+  };
+};
+
+export const kinds = {
+  memory: inMemory,
+  file: async (site) => deploymentOf(await openFolder(site, site.options())),
+  sync: async (site) => deploymentOf(await openFolder(site, { ...site.options(), sync: true })),
+  'read-only': withReader,
+  shared: sharedBy('one'),
+  'many writers': sharedBy('many'),
+  replica: withReplica,
+  'state machine': stateMachines,
+} satisfies Record<string, Open>;
+
+export type KindName = keyof typeof kinds;
+
+export const ALL_KINDS = Object.keys(kinds) as readonly KindName[];
+export const IN_FILES: readonly KindName[] = ['file', 'sync', 'read-only'];
+export const SHARED: readonly KindName[] = ['shared', 'many writers'];
+export const ON_A_LOG: readonly KindName[] = [...IN_FILES, ...SHARED];
+/** Kinds that have `transact` and all that goes with it, in place of commands. */
+export const WRITABLE: readonly KindName[] = ['memory', 'replica', ...ON_A_LOG];
+/** Kinds with a single store, whose definitions no other one has to follow. */
+export const ALONE: readonly KindName[] = ['memory', 'file', 'sync'];

@@ -1,0 +1,96 @@
+import { TestRandom } from '../../support/test-random.js';
+import type { Crossings } from './crossings.js';
+import type { Feature } from './feature.js';
+import { ALL_KINDS, type KindName } from './kinds.js';
+import { inTime } from './outcome.js';
+import { drawCall, type Call, type Step } from './part.js';
+import { World, type Mode } from './world.js';
+
+/** All that is needed to repeat a run, as JSON. */
+export interface Program {
+  readonly kind: KindName;
+  readonly mode: Mode;
+  /** The settings of the features that are on. */
+  readonly features: Readonly<Record<string, unknown>>;
+  readonly steps: readonly Call[];
+}
+
+export interface Failure {
+  /** Ends with the step that has failed. */
+  readonly program: Program;
+  readonly error: unknown;
+}
+
+const STEPS = 40;
+
+/** Draws a program and runs it. Each step is drawn when the one before has run, so that it fits the state. */
+export function runSeed(all: readonly Feature[], seed: number, crossings?: Crossings): Promise<Failure | undefined> {
+  const random = new TestRandom(Math.imul(seed, 0x9e3779b1));
+  const kind = ALL_KINDS[seed % ALL_KINDS.length]!;
+  const mode = random.pick<Mode>(['development', 'production']);
+  // With fewer features, each of them gets more steps, and none hides what another does.
+  const share = random.pick([0.5, 0.75, 1]);
+  const on = all.filter((one, i) => (one.kinds?.includes(kind) ?? true) && (i === 0 || random.bool(share)));
+  const features = Object.fromEntries(on.map((one) => [one.name, one.settings?.(random) ?? {}]));
+  return run(all, { kind, mode, features }, crossings, (world, steps, done) => {
+    if (done === STEPS) return undefined;
+    const isRacing = world.transactions.arePending && random.bool(0.8);
+    return drawCall(random, isRacing ? steps.filter(([, { overlaps }]) => overlaps) : steps);
+  });
+}
+
+export function runProgram(all: readonly Feature[], program: Program): Promise<Failure | undefined> {
+  return run(all, program, undefined, (_, __, done) => program.steps[done]);
+}
+
+async function run(
+  all: readonly Feature[],
+  setup: Omit<Program, 'steps'>,
+  crossings: Crossings | undefined,
+  next: (world: World, steps: readonly [string, Step][], done: number) => Call | undefined,
+): Promise<Failure | undefined> {
+  const world = new World(setup.kind, setup.mode);
+  const calls: Call[] = [];
+  const tookEffect = crossings?.begin(setup.kind, setup.mode);
+  for (const one of all.filter(({ name }) => name in setup.features))
+    world.parts.push(one.start(world, () => tookEffect?.(one.name, calls.length), setup.features[one.name]));
+  const steps = world.parts
+    .flatMap((part) => Object.entries(part.steps ?? {}))
+    .filter(([, one]) => world.is(one.kinds));
+  try {
+    await world.open();
+    for (let call; (call = next(world, steps, calls.length)) !== undefined;) {
+      calls.push(call);
+      const [name, args] = call;
+      await inTime(`the step "${name}"`, runStep(world, new Map(steps).get(name), args));
+    }
+    await world.check();
+    for (const part of world.parts) await part.finish?.();
+    await world.dispose();
+    return undefined;
+  } catch (error) {
+    await inTime('closing', world.dispose()).catch(() => undefined);
+    return { program: { ...setup, steps: calls }, error };
+  }
+}
+
+/** @param step undefined if shrinking has removed its feature */
+async function runStep(world: World, step: Step | undefined, args: unknown): Promise<void> {
+  if (step === undefined) return;
+  if (step.overlaps !== true && world.transactions.arePending) await world.check();
+  await step.run(args);
+  if (step.leavesPending !== true) await world.check();
+}
+
+/** JSON with one line for each feature and step. */
+export function printProgram({ kind, mode, features, steps }: Program): string {
+  const lines = (items: readonly string[]): string => items.map((item) => `\n    ${item}`).join(',');
+  const settings = Object.entries(features).map(([name, one]) => `"${name}": ${JSON.stringify(one)}`);
+  return `{
+  "kind": "${kind}", "mode": "${mode}",
+  "features": {${lines(settings)}
+  },
+  "steps": [${lines(steps.map((one) => JSON.stringify(one)))}
+  ]
+}`;
+}

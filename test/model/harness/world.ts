@@ -1,0 +1,193 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import * as t from 'io-ts';
+
+import { table } from '../../../src/index.js';
+import { BlockMedium } from '../../support/memory-block-store.js';
+import { kinds, ON_A_LOG, type Deployment, type KindName, type Site } from './kinds.js';
+import { expectMatch, expectTrue } from './match.js';
+import { Model } from './model.js';
+import { attempt, until } from './outcome.js';
+import type { Part, Shared, TablePlan } from './part.js';
+import type { Store, Tables } from './store-types.js';
+import { Transactions } from './transactions.js';
+
+export type Mode = 'development' | 'production';
+
+/** The time at which programs begin. Their other times are minutes from then. */
+export const START = Date.UTC(2001, 0, 1);
+export const MINUTE = 60_000;
+
+/** All that one program works on: its stores, the model, the clock and its features. */
+export class World implements Site {
+  readonly parts: Part[] = [];
+  readonly model = new Model(this.parts);
+  readonly transactions: Transactions = new Transactions(this);
+  readonly medium = new BlockMedium();
+  time = START;
+  deployment!: Deployment;
+  /** The tables that the store was last opened with, or was given since. */
+  tables: Tables = {};
+  /** Counts the changes of definitions after which the store may refuse older snapshots. */
+  redefinitions = 0;
+  /** Conversions of rows that the store applies to data of older releases, in order. */
+  readonly migrations: Parameters<Model['rewriteRows']>[0][] = [];
+  /** Before this offset, the tables of projections may be refused with `ProjectionStale`. */
+  derivedFrom = 0;
+  #dir: string | undefined;
+  #isOpen = false;
+  readonly #errors: unknown[] = [];
+
+  constructor(
+    readonly kind: KindName,
+    readonly mode: Mode,
+  ) {}
+
+  get stores(): readonly Store[] {
+    return this.deployment.stores;
+  }
+
+  get writer(): Store {
+    return this.stores[0]!;
+  }
+
+  get reader(): Store {
+    return this.stores.at(-1)!;
+  }
+
+  is(some: readonly KindName[] | undefined): boolean {
+    return some?.includes(this.kind) ?? true;
+  }
+
+  /** The oldest batch that a store must still have. */
+  oldestCertain(store = this.writer): number {
+    return Math.max(this.model.keptFrom, store.floor);
+  }
+
+  now(): number {
+    return this.time;
+  }
+
+  dir(): string {
+    return (this.#dir ??= mkdtempSync(join(tmpdir(), 'memoir-model-')));
+  }
+
+  defineTables(): Tables {
+    const plans: Record<string, TablePlan> = {};
+    const tables: Tables = {};
+    for (const part of this.parts) part.tables?.(plans, tables);
+    for (const [name, { fields, optional, options }] of Object.entries(plans)) {
+      const required = t.strict(fields as t.Props);
+      const codec = optional === undefined ? required : t.intersection([required, t.partial(optional as t.Props)]);
+      tables[name] = table(codec, { primaryKey: 'id', ...options }) as never;
+    }
+    return tables;
+  }
+
+  options(): Record<string, unknown> {
+    const { mode } = this;
+    const tables = (this.tables = this.defineTables());
+    const onError = (error: unknown): unknown => this.#errors.push(error);
+    const options: Record<string, unknown> = { tables, mode, onError, clock: () => this.time, stateHash: true };
+    for (const [name, value] of this.parts.flatMap((part) => Object.entries(part.options?.(tables) ?? {})))
+      options[name] = Array.isArray(value) ? [options[name] ?? [], value].flat() : value;
+    return options;
+  }
+
+  logOptions(): object {
+    return Object.assign({}, ...this.parts.map((part) => part.logOptions?.())) as object;
+  }
+
+  /** Copies a value that the caller shares with the store, and leaves the original to the features. */
+  share<A>(value: A, what: Shared = 'result'): A {
+    const copy = structuredClone(value);
+    for (const part of this.parts) part.onShared?.(value, what);
+    return copy;
+  }
+
+  async open(snapshot?: Uint8Array): Promise<void> {
+    this.deployment = await kinds[this.kind](this, snapshot);
+    this.#isOpen = true;
+    await this.catchUp();
+    this.transactions.watch();
+    for (const part of this.parts) await part.onOpened?.();
+  }
+
+  /**
+   * Closes the stores and opens new ones. Kinds without a log start from a snapshot.
+   *
+   * @param redefine changes the definitions in between
+   */
+  async reopen(redefine?: () => void): Promise<void> {
+    const hasLog = this.is(ON_A_LOG);
+    if (!hasLog) await this.settle();
+    const snapshot = hasLog ? undefined : await this.deployment.snapshot();
+    await this.#close();
+    await this.transactions.verify();
+    this.transactions.adoptUpTo(Math.max(...this.stores.map((store) => store.head)));
+    if (!hasLog) this.model.keptFrom = this.model.head + 1;
+    for (const part of this.parts) await part.onClosed?.();
+    redefine?.();
+    await this.open(snapshot);
+    if (redefine === undefined) return;
+    this.redefinitions++;
+    this.derivedFrom = this.writer.head;
+  }
+
+  /** Waits until all stores have the same batches. */
+  async catchUp(): Promise<void> {
+    const isLevel = ({ head, lineage }: Store): boolean => head === this.writer.head && lineage === this.writer.lineage;
+    await until('all stores catch up', () => this.stores.every(isLevel));
+  }
+
+  /** Waits for what is under way, and brings the model up to date. */
+  async settle(): Promise<void> {
+    await this.transactions.ended();
+    await this.catchUp();
+    await this.transactions.verify();
+    for (const part of this.parts) await part.settle?.();
+    await this.catchUp();
+    this.transactions.adoptUpTo(this.writer.head);
+  }
+
+  /** Compares the present state of all stores with the model. */
+  async check(): Promise<void> {
+    await this.settle();
+    for (const store of this.stores) {
+      store.read((db) => this.checkView(db, store.head));
+      expectMatch('the state hash of another store', store.stateHash(), this.writer.stateHash());
+    }
+    for (const part of this.parts) await part.check?.();
+    const error = this.#errors.splice(0).find((one) => !this.parts.some((part) => part.expectsError?.(one)));
+    if (error !== undefined) throw new Error('onError was called', { cause: error });
+  }
+
+  checkView(db: unknown, offset: number): void {
+    for (const part of this.parts) part.checkView?.(db as never, offset);
+  }
+
+  /** Compares a table of a projection, which a past state may lack after an erasure or a change of definitions. */
+  unlessStale(offset: number, compare: () => void): void {
+    const outcome = attempt(compare);
+    const mayBeStale = outcome.code === 'ProjectionStale' && offset < this.derivedFrom;
+    expectTrue('a projection cannot be read', outcome.code === undefined || mayBeStale, outcome);
+  }
+
+  async dispose(): Promise<void> {
+    try {
+      await this.#close();
+    } finally {
+      for (const part of this.parts) part.dispose?.();
+      if (this.#dir !== undefined) rmSync(this.#dir, { recursive: true, force: true });
+    }
+  }
+
+  async #close(): Promise<void> {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    for (const part of this.parts) part.onClosing?.();
+    await this.deployment.close();
+  }
+}

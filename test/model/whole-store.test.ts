@@ -1,0 +1,38 @@
+// Random programs on a whole store, against a naive model. CONTRIBUTING.md says how a feature joins them.
+import { readFileSync } from 'node:fs';
+
+import { expect, it } from 'vitest';
+
+import { randomSeed } from '../support/random-seed.js';
+import { features } from './features.js';
+import { Crossings } from './harness/crossings.js';
+import { printProgram, runProgram, runSeed, type Failure, type Program } from './harness/program.js';
+import { shrink } from './harness/shrink.js';
+
+const { MEMOIR_PROGRAMS = 80, MEMOIR_PROGRAM } = process.env;
+
+/** Rare pairs get more programs, up to this number. */
+const PROGRAMS_MAX = 800;
+
+function report({ program, error }: Failure, advice: string): Error {
+  return new Error(`${String(error)}\n\nin this program:\n${printProgram(program)}\n${advice}`, { cause: error });
+}
+
+it('a whole store does what the model does, in programs that cross all pairs of features', async () => {
+  if (MEMOIR_PROGRAM !== undefined) {
+    const failure = await runProgram(features, JSON.parse(readFileSync(MEMOIR_PROGRAM, 'utf8')) as Program);
+    if (failure !== undefined) throw report(failure, '');
+    return;
+  }
+  const crossings = new Crossings(features);
+  let done = 0;
+  for (; done < Number(MEMOIR_PROGRAMS) || (crossings.missing.length > 0 && done < PROGRAMS_MAX); done++) {
+    const seed = randomSeed + done;
+    const failure = await runSeed(features, seed, crossings);
+    if (failure === undefined) continue;
+    const advice = `Repeat it with MEMOIR_SEED=${seed}, or save the program and set MEMOIR_PROGRAM to its file.`;
+    throw report(await shrink(features, failure), advice);
+  }
+  console.info(`Of ${done} programs from seed ${randomSeed}, these have crossed each pair:\n${crossings.toString()}`);
+  expect(crossings.missing).toEqual([]);
+});
