@@ -129,6 +129,7 @@ export type {
   Transaction,
   TransactionTools,
   Unchanged,
+  WritableEventStream,
 } from './txn/transaction-types.js';
 export type { Parked } from './txn/projection-build/parked-batches.js';
 export type { ProjectedStore, ProjectOptions, ReadableStore, RowChange } from './store/types/readable-store.js';

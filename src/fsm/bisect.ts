@@ -55,7 +55,10 @@ export function bisect(a: Replica, b: Replica): Divergence | undefined {
   const oldest = Math.max(a.store.floor, b.store.floor) - 1;
   const newest = Math.min(a.store.head, b.store.head);
   if (newest < oldest) {
-    const problem = `the replicas have no offset in common: one ends at ${newest}, the other begins at ${oldest}`;
+    const [behind, ahead] = a.store.head === newest ? [a, b] : [b, a];
+    const first = ahead.indexOf(Math.min(ahead.store.floor, ahead.store.head));
+    const ends = `one ends at index ${behind.appliedIndex}, the other begins at index ${first}`;
+    const problem = `the replicas have no state in common: ${ends}`;
     const fields = { requested: newest, floor: oldest + 1, head: newest };
     throw new MemoirError('OffsetCompacted', `${problem}. Keep more history, or compare them sooner`, fields);
   }

@@ -1,7 +1,9 @@
 import { createStore, json, MemoirError } from '../index.js';
 import type { Events, NoEvents, Projection, Sampling, Store, StoreOptions, Tables, TablesOf } from '../index.js';
+import { CommandGuard } from './command-guard.js';
 import { EntryApplier, type AnyCommand, type OnInvalid } from './entry-applier.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
+import { SETUP_COMMANDS, setupCommands, type StoreSetup } from './setup.js';
 import type { Commands, Fsm } from './types.js';
 
 /** Options of a state machine: those of a store, and commands. */
@@ -86,19 +88,19 @@ export function createFsm<
   }
   if (typeof options.idWindow === 'number' && options.idWindow < 1)
     throw invalid(`idWindow must be 1 or more, got ${options.idWindow}: a snapshot stores its index as the last id`);
+  const reserved = SETUP_COMMANDS.find((name) => Object.hasOwn(commands, name));
+  if (reserved !== undefined) throw invalid(`every state machine has a command ${reserved}: choose another name`);
   let now = 0;
-  // With tables that this code does not define, a restored node would differ from one that has applied all entries.
-  const store = createStore<S, E, P>({
-    idWindow: 1,
-    drop: 'all',
-    ...rest,
-    stateHash,
-    expiry: 'transactions',
-    clock: () => now,
-  });
+  const guard = new CommandGuard();
+  const { store, setup } = createMachineStore({ ...rest, stateHash, clock: () => now }, guard);
   const applier = new EntryApplier({
-    store: store as unknown as Store<Tables>,
-    commands: new Map(Object.entries<unknown>(commands)) as ReadonlyMap<string, AnyCommand>,
+    store,
+    guard,
+    setup,
+    commands: new Map(Object.entries<unknown>({ ...commands, ...setupCommands(setup) })) as ReadonlyMap<
+      string,
+      AnyCommand
+    >,
     codec: options.codec ?? json,
     onInvalid,
     contiguous,
@@ -106,5 +108,24 @@ export function createFsm<
     purityCheckEvery: options.checkPurity?.every ?? 0,
     setTime: (at) => void (now = at),
   });
-  return new ReplicatedFsm(store as unknown as Store<Tables>, applier) as unknown as Fsm<S & TablesOf<P>, C, E>;
+  return new ReplicatedFsm({ store, applier, guard, setup }) as unknown as Fsm<S & TablesOf<P>, C, E>;
+}
+
+/** The key of the option by which a store knows that it is that of a state machine. */
+const MACHINE = Symbol.for('memoir.machine');
+
+function createMachineStore(
+  options: StoreOptions<Tables, Events>,
+  guard: CommandGuard,
+): { readonly store: Store<Tables>; readonly setup: StoreSetup } {
+  let setup: StoreSetup | undefined;
+  const machine = {
+    halt: guard.halt.bind(guard),
+    // Without the option, each node has a random lineage, which a command must not see in a page token.
+    lineage: options.lineage === undefined ? 'commands' : undefined,
+    attach: (given: StoreSetup) => void (setup = given),
+  };
+  // With tables that this code does not define, a restored node would differ from one that has applied all entries.
+  const all = { idWindow: 1, drop: 'all', ...options, expiry: 'transactions', [MACHINE]: machine } as const;
+  return { store: createStore(all), setup: setup! };
 }

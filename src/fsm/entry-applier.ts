@@ -1,8 +1,10 @@
 import { equalPlain, isStackFull, MemoirError, purely, messageOf } from '../index.js';
 import type { Batch, ByteCodec, Meta, Store, Tables, Transaction } from '../index.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
+import type { CommandGuard } from './command-guard.js';
 import { CommandInputCoder } from './command-input.js';
 import { rejectionReason } from './rejection.js';
+import { SETUP_COMMANDS, type StoreSetup } from './setup.js';
 import type { Answer, Command, Entry, EntryInfo } from './types.js';
 
 export type AnyCommand = Command<Tables, never, unknown>;
@@ -11,6 +13,8 @@ export type OnInvalid = 'halt' | 'skip';
 
 export interface EntryApplierParts {
   readonly store: Store<Tables>;
+  readonly guard: CommandGuard;
+  readonly setup: StoreSetup;
   readonly commands: ReadonlyMap<string, AnyCommand>;
   readonly codec: ByteCodec;
   readonly onInvalid: OnInvalid;
@@ -128,17 +132,19 @@ export class EntryApplier {
   }
 
   #run(command: DecodedCommand, info: EntryInfo): Answer<unknown> {
-    const { store, setTime, purityCheckEvery } = this.#parts;
+    const { store, setup, setTime, purityCheckEvery } = this.#parts;
     const { name, value } = command;
     const { index, term, at } = info;
     setTime(at);
+    setup.adoptLimits();
     const run = this.#handlerOf(name, info);
     const progress = { hasStarted: false };
     const body = (tx: Transaction<Tables>): unknown => {
       progress.hasStarted = true;
       return run(tx, value);
     };
-    const options = { id: idOf(index), meta: { index, term, outcome: 'accepted', command: name }, evenEmpty: true };
+    // Sorted, as it is when it has been decoded: commands see it in the events of streams.
+    const options = { id: idOf(index), meta: { command: name, index, outcome: 'accepted', term }, evenEmpty: true };
     try {
       if (purityCheckEvery > 0 && index % purityCheckEvery === 0) this.#checkPurity(run, command, options);
       const { offset, result } = store.transact(body as never, options) as { offset: number; result: unknown };
@@ -158,7 +164,13 @@ export class EntryApplier {
   #reasonToHalt(error: unknown, index: number, name: string): MemoirError | undefined {
     try {
       if (isStackFull(error)) return this.#overflow(index, name);
-      if (isImpure(error) || (error instanceof MemoirError && error.code === 'Defect')) return this.#halt(error);
+      if (isOutOfMemory(error)) return this.#invalid(index, `the command ${name} runs out of memory on this node`);
+      if (
+        this.#parts.guard.isHalt(error) ||
+        isImpure(error) ||
+        (error instanceof MemoirError && error.code === 'Defect')
+      )
+        return this.#halt(error);
     } catch (cause) {
       // A thrown proxy may itself throw when it is inspected.
       if (isStackFull(cause)) return this.#overflow(index, name);
@@ -167,10 +179,10 @@ export class EntryApplier {
   }
 
   #handlerOf(name: string, info: EntryInfo): Run {
-    const { commands, development } = this.#parts;
+    const { commands, development, guard } = this.#parts;
     const { handler } = commands.get(name)!;
-    if (!development) return (tx, input) => handler(tx, input as never, info);
-    return (tx, input) => purely(`${name}, entry ${info.index},`, () => handler(tx, input as never, info));
+    const run: Run = (tx, input) => guard.run(name, info.index, () => handler(tx, input as never, info));
+    return development ? (tx, input) => purely(`${name}, entry ${info.index},`, () => run(tx, input)) : run;
   }
 
   /** Runs a command twice, decoding its input each time, and undoes it. @throws `ImpureFold` if the results differ */
@@ -214,7 +226,8 @@ export class EntryApplier {
   }
 
   #unknown(name: string): string {
-    return `unknown command ${JSON.stringify(name)}: the commands are ${[...this.#inputs.keys()].join(', ')}`;
+    const known = [...this.#inputs.keys()].filter((one) => !SETUP_COMMANDS.includes(one));
+    return `unknown command ${JSON.stringify(name)}: the commands are ${known.join(', ')}`;
   }
 }
 
@@ -233,6 +246,11 @@ function checkEntry(entry: Entry): Entry {
   const { index, term } = entry;
   if (Number.isSafeInteger(index) && index > 0 && Number.isSafeInteger(term) && term >= 0) return entry;
   throw new MemoirError('OptionInvalid', `index and term must be whole numbers, got ${String([index, term])}`);
+}
+
+/** V8 throws this if there is no memory for an `ArrayBuffer`. When its heap is full, it ends the process. */
+function isOutOfMemory(error: unknown): boolean {
+  return error instanceof RangeError && error.message.includes('allocation failed');
 }
 
 function isImpure(error: unknown): error is MemoirError {

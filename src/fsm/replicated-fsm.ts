@@ -1,19 +1,29 @@
 import { MemoirError } from '../index.js';
 import type { Batch, Events, ReadableStore, Store, Tables, VerifiedSnapshot } from '../index.js';
 import { clock } from './clock.js';
+import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
 import { readOnlyStore } from './read-only-store.js';
+import { pendingSetup, type StoreSetup } from './setup.js';
 import type { Answer, Entry, FsmSnapshot, Watched, WaitOptions, WatchOptions } from './types.js';
 import { watch, type View } from './watch.js';
 
 /** Entries applied before subscribers are notified. Until then, the history of the whole group is kept. */
 const GROUP_MAX = 1024;
 
+export interface FsmParts {
+  readonly store: Store<Tables>;
+  readonly applier: EntryApplier;
+  readonly guard: CommandGuard;
+  readonly setup: StoreSetup;
+}
+
 /** Implements `Fsm`, without its type parameters. */
 export class ReplicatedFsm {
   readonly store: ReadableStore<Tables>;
   readonly #store: Store<Tables>;
   readonly #applier: EntryApplier;
+  readonly #setup: StoreSetup;
   /** Called after entries are applied, and after a restore or a close. */
   readonly #waits = new Set<() => void>();
   /** The index of the last restored snapshot. */
@@ -23,10 +33,11 @@ export class ReplicatedFsm {
   #isRestoring = false;
   #isClosed = false;
 
-  constructor(store: Store<Tables>, applier: EntryApplier) {
+  constructor({ store, applier, guard, setup }: FsmParts) {
     this.#store = store;
     this.#applier = applier;
-    this.store = readOnlyStore(store);
+    this.#setup = setup;
+    this.store = readOnlyStore(store, guard);
   }
 
   get appliedIndex(): number {
@@ -35,6 +46,10 @@ export class ReplicatedFsm {
 
   encode(name: string, input: unknown, { at = clock.now() }: { readonly at?: number } = {}): Uint8Array {
     return this.#applier.encode(name, input, at);
+  }
+
+  *setupEntries(options: { readonly at?: number } = {}): Generator<Uint8Array, void, undefined> {
+    for (const [name, input] of pendingSetup(this.#setup)) yield this.encode(name, input, options);
   }
 
   apply(entry: Entry): Answer<unknown> {
@@ -107,8 +122,14 @@ export class ReplicatedFsm {
       else high = middle - 1;
     }
     if (low >= floor || index >= this.#indexBefore(floor)) return low;
-    const fields = { requested: index, floor, head };
-    throw new MemoirError('OffsetCompacted', `index ${index} was compacted: the oldest batch is at ${floor}`, fields);
+    throw this.#compacted(index, floor);
+  }
+
+  /** @param floor the offset of the oldest batch that is kept; the error has only indexes */
+  #compacted(index: number, floor: number): MemoirError {
+    const oldest = this.indexOf(Math.min(floor, this.#store.head));
+    const fields = { requested: index, floor: oldest, head: this.appliedIndex };
+    return new MemoirError('OffsetCompacted', `index ${index} was compacted: use index ${oldest} or later`, fields);
   }
 
   indexOf(offset: number): number {
@@ -162,7 +183,14 @@ export class ReplicatedFsm {
   }
 
   stateHash(index = this.appliedIndex): string {
-    return this.#store.stateHash(this.offsetOf(index));
+    const offset = this.offsetOf(index);
+    try {
+      return this.#store.stateHash(offset);
+    } catch (error) {
+      throw error instanceof MemoirError && error.code === 'OffsetCompacted'
+        ? this.#compacted(index, error.floor!)
+        : error;
+    }
   }
 
   close(): void {

@@ -136,9 +136,16 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
   /** Encodes a command, to be proposed. Equal inputs and times give equal bytes. @throws `RowInvalid` */
   encode<N extends keyof C & string>(name: N, input: InputOf<C[N]>, options?: { readonly at?: number }): Uint8Array;
   /**
+   * The commands that put this node's limits and `streamsAsState` into the log, so that they apply on every node from
+   * the same entry on; none if the log has them. Then come commands with the events that this node still has from
+   * before their streams became state. Propose each, and wait until this node has applied it before you take the next.
+   */
+  setupEntries(options?: { readonly at?: number }): Iterable<Uint8Array>;
+  /**
    * Applies an entry as one batch, even if its command is rejected. An entry at or below `appliedIndex` has no effect.
-   * @throws `EntryInvalid` if the entry cannot be applied, and `ImpureFold`: both halt the machine; `HistoryFull`,
-   *   after which the same entry can be applied again once history has been released; `OptionInvalid` during a restore
+   * @throws `EntryInvalid` if the entry cannot be applied or needs history that this node lacks, and `ImpureFold`: both
+   *   halt the machine; `HistoryFull`, after which the same entry can be applied again once history has been released;
+   *   `OptionInvalid` during a restore
    */
   apply(entry: Entry): Answer<AnswerOf<C>>;
   /**

@@ -37,6 +37,7 @@ export interface ErrorFields {
     | 'DependencyChanged'
     | 'ProjectionDiffers'
     | 'LogRewound'
+    | 'NodeLocal'
     | 'IdReused';
   readonly table?: string;
   /** `primaryKey` for the primary key. */

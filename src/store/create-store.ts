@@ -3,6 +3,7 @@ import type { Tables } from '../codecs/definitions/table-types.js';
 import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import { MemoryWriter } from './writers/memory-writer.js';
 import { memoryStore } from './compose-store.js';
+import { MachineSetup } from './machine/machine-setup.js';
 import { createMemoryParts } from './memory-parts.js';
 import { checkStoredReferences } from './recovery/check-stored-references.js';
 import { ProjectionRebuilder } from './projections/projection-rebuilder.js';
@@ -38,12 +39,15 @@ export function createStore<
   const settings = resolveStoreOptions(options);
   const parts = createMemoryParts(settings);
   const { constraints, onError, snapshot } = settings;
+  parts.transactionParts.streamState.checkOption();
   const writer = new MemoryWriter(parts);
   if (snapshot !== undefined) {
     runUpgradesNow(parts, writer, snapshot);
     for (const _ of checkStoredReferences(parts.engine.tables, constraints.references, onError));
   }
   new ProjectionRebuilder(parts, writer).rebuildStaleNow();
+  const store = memoryStore(parts, writer);
+  settings.machine?.attach(new MachineSetup(parts));
   // `WritableStore` does not know the types of the tables; this cast adds them.
-  return memoryStore(parts, writer) as unknown as Store<S & TablesOf<P>, E>;
+  return store as unknown as Store<S & TablesOf<P>, E>;
 }

@@ -194,6 +194,7 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
       allMetadata: [metadata, new StoreMetadata(idWindow, undefined, metadata)],
       createCommitter: (init) => (queue = new CommitQueue({ ...init, ...queueParts })),
     });
+    parts.transactionParts.streamState.checkOption();
     const writer = new DurableWriter({ parts, queue: queue!, durableLog, appendedLog, schedule, compacts });
     await runUpgrades({ parts, writer, log: durableLog, schedule });
     // Those of a snapshot were checked before it was written to the log.

@@ -13,6 +13,7 @@ import type { Snapshot } from '../projections/snapshots/snapshot.js';
 import { diff } from '../projections/tables/diff.js';
 import { findBatch } from '../txn/metadata/find-batch.js';
 import { checkStream } from '../txn/emitted-events.js';
+import { visibleRows } from '../txn/stream-state/stream-tables.js';
 import { checkStore } from './check-store.js';
 import { firstWhere, type Condition } from './history/first-where.js';
 import { stepsOf, type AnyStepsRange } from './history/steps.js';
@@ -163,8 +164,9 @@ export class ReadableStore {
   stream(name: unknown): unknown {
     this.#parts.liveQueries.refuseUntrackedRead();
     checkStream(name);
-    const { log, metadata } = this.#parts;
-    return new LoggedStream({ log, name, head: metadata.streams.get(name) ?? 0, tail: [] });
+    const { log, metadata, transactionParts } = this.#parts;
+    const logged = new LoggedStream({ log, name, head: metadata.streams.get(name) ?? 0, tail: [] });
+    return transactionParts.streamState.open(logged, visibleRows(this.#parts));
   }
 
   snapshotThenFollow<A>(query: (view: ViewFacade) => A): { readonly value: A; readonly next: Position } {

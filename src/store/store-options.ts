@@ -20,6 +20,8 @@ import { ignoreRejection, isThenable } from '../platform/promises.js';
 import { effectsOf } from '../txn/effects/effect.js';
 import { withOutboxTables } from '../txn/effects/outbox-tables.js';
 import { Outbox } from '../txn/effects/outbox.js';
+import { STREAM_TABLES, streamPrefixesOf, withStreamTables } from '../txn/stream-state/stream-tables.js';
+import { machineOf, withSortedMaps, type MachineSettings } from './machine/machine-settings.js';
 import { TableConstraints } from './schema/table-constraints.js';
 import { upgradesOf, type UpgradeDefinition } from './upgrades/upgrade.js';
 import type { StoreOptions } from './types/options.js';
@@ -41,6 +43,7 @@ export interface StoreSettings extends Required<
     | 'drop'
     | 'history'
     | 'limits'
+    | 'streamsAsState'
   >
 > {
   readonly history: HistorySettings;
@@ -58,6 +61,12 @@ export interface StoreSettings extends Required<
   readonly outbox: Outbox | undefined;
   /** True if no transactions will run: the batches come from elsewhere. */
   readonly isReadOnly: boolean;
+  /** The prefixes of `streamsAsState`; undefined without that option. Its tables are among the definitions. */
+  readonly streamPrefixes: readonly string[] | undefined;
+  /** The tables of the outbox and of streams, which only the store writes. */
+  readonly internalTables: ReadonlySet<string>;
+  /** Undefined unless the store is that of a state machine. */
+  readonly machine: MachineSettings | undefined;
   readonly development: boolean;
   /** Folds run twice on every n-th batch; 0 for never. */
   readonly purityCheckEvery: number;
@@ -78,6 +87,7 @@ const NAMES = new Set([
   'events',
   'projections',
   'effects',
+  'streamsAsState',
   'keep',
   'history',
   'strict',
@@ -131,29 +141,9 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
     throw invalid('codec', `must be \`avro\` from memoir/avro, or left out for JSON, got ${show(codec)}`);
   if (snapshot !== undefined && !(snapshot instanceof VerifiedSnapshotFile))
     throw invalid('snapshot', `must come from \`await readSnapshot(bytes)\`, got ${show(snapshot)}`);
-  const events = eventDefinitionsOf(options.events === undefined ? {} : options.events);
-  const { projections = [] } = options;
-  const resolved = resolveProjections(
-    projections,
-    markMigrated(tableDefinitions(options.tables, projections), migrate),
-    new Set(events.keys()),
-  );
-  const limits = checkQuota('limits', options.limits);
-  const constraints = new TableConstraints(options.tables, resolved.projections, limits);
-  const effects = effectsOf(options.effects, events);
-  const outbox = effects.length === 0 ? undefined : new Outbox(effects, events);
-  const all = outbox === undefined ? resolved.definitions : withOutboxTables(resolved.definitions);
-  const definitions = constraints.define(all);
   return {
-    projections: resolved.projections,
-    definitions: isReadOnly ? all : definitions,
+    ...resolveDefinitions(options, isReadOnly),
     isReadOnly,
-    outbox,
-    constraints,
-    events,
-    upgrades: upgradesOf(options.upgrades ?? [], options.tables),
-    unknownFields: new UnknownFieldShapes(),
-    drop: droppedTables(options.drop, resolved.definitions),
     development: mode === 'development',
     purityCheckEvery: purityCheckInterval(options.checkPurity),
     ...{ clock, lineage, filterRows, codec, snapshot, migrate, stateHash, expiry },
@@ -161,6 +151,40 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
     history: historySettings(options.history),
     onError: (error) => ignoreErrors(() => onError(error)),
     ...limitsOf(options),
+  };
+}
+
+/** Checks the options that define tables and events. @throws `DefinitionInvalid` */
+function resolveDefinitions(options: StoreOptions<Tables, Events>, isReadOnly: boolean) {
+  const machine = machineOf(options);
+  const inStoredForm = machine === undefined ? <D>(definitions: D): D => definitions : withSortedMaps;
+  const events = inStoredForm(eventDefinitionsOf(options.events === undefined ? {} : options.events));
+  const { projections = [] } = options;
+  const resolved = resolveProjections(
+    projections,
+    markMigrated(tableDefinitions(options.tables, projections), options.migrate),
+    new Set(events.keys()),
+  );
+  const limits = checkQuota('limits', options.limits);
+  const constraints = new TableConstraints(options.tables, resolved.projections, limits);
+  const effects = effectsOf(options.effects, events);
+  const outbox = effects.length === 0 ? undefined : new Outbox(effects, events);
+  const streamPrefixes = streamPrefixesOf(options.streamsAsState, events.size > 0);
+  const withOutbox = outbox === undefined ? resolved.definitions : withOutboxTables(resolved.definitions);
+  const all = inStoredForm(streamPrefixes === undefined ? withOutbox : withStreamTables(withOutbox));
+  const definitions = constraints.define(all);
+  return {
+    projections: resolved.projections,
+    definitions: isReadOnly ? all : definitions,
+    outbox,
+    streamPrefixes,
+    internalTables: new Set([...(outbox?.tables ?? []), ...(streamPrefixes === undefined ? [] : STREAM_TABLES)]),
+    machine,
+    constraints,
+    events,
+    upgrades: upgradesOf(options.upgrades ?? [], options.tables),
+    unknownFields: new UnknownFieldShapes(),
+    drop: droppedTables(options.drop, resolved.definitions),
   };
 }
 

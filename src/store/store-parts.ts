@@ -28,6 +28,7 @@ import { FacadeClasses } from '../txn/facade-classes.js';
 import { streamOpener } from '../txn/emitted-events.js';
 import { ProjectionGaps } from '../txn/projection-build/projection-gaps.js';
 import { Projector } from '../txn/projector.js';
+import { StreamState } from '../txn/stream-state/stream-state.js';
 import { SchemaChanges } from './schema/schema-changes.js';
 import type { Committer } from '../txn/commit/committer.js';
 import { OutboxReader } from './effects/outbox-reader.js';
@@ -115,6 +116,8 @@ export function createStoreParts({
     ...{ metadata: pending, events: settings.events, limits: settings, projector, outbox: settings.outbox },
     upgrades: settings.upgrades,
     openStream: streamOpener(log, committer),
+    streamState: new StreamState(settings, pending),
+    lineage: settings.machine?.lineage,
     trackReads: readTracker({ engine, log, committer, liveQueries, classes }),
     expirer: new Expirer({ ...settings, engine, steadyClock }),
   };
@@ -137,8 +140,8 @@ export function createStoreParts({
 }
 
 /** The tables that transactions cannot write. */
-function derivedTables({ projections, outbox }: StoreSettings): readonly string[] {
-  return [...projections.flatMap(({ tables }) => [...tables.keys()]), ...(outbox?.tables ?? [])];
+function derivedTables({ projections, internalTables }: StoreSettings): readonly string[] {
+  return [...projections.flatMap(({ tables }) => [...tables.keys()]), ...internalTables];
 }
 
 /** Old batches are encoded in memory under the schema that is current at that time. */

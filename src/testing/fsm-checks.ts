@@ -1,4 +1,5 @@
 import type { Commands, Entry, Fsm } from '../fsm.js';
+import { COMPACT } from '../fsm/read-only-store.js';
 import { MemoirError, type Tables } from '../index.js';
 import { withShiftedClock } from './shifted-clock.js';
 import { findDifference } from './difference.js';
@@ -17,6 +18,8 @@ interface Command {
   readonly later: number;
   /** A random number from 0 to 1, for the choices of a check. */
   readonly chance: number;
+  /** The bytes of a setup entry, which has no name and input. */
+  readonly data?: Uint8Array;
 }
 
 export type CommandLog = readonly Command[];
@@ -36,6 +39,12 @@ export class FsmChecks {
   constructor(create: () => AnyFsm, gaps: boolean) {
     this.#create = create;
     this.#gaps = gaps;
+  }
+
+  /** Puts the setup entries of a new machine before a log. */
+  withSetup(log: CommandLog): CommandLog {
+    using machine = this.#create();
+    return [...Array.from(machine.setupEntries({ at: 0 }), (data) => ({ ...log[0]!, later: 0, data })), ...log];
   }
 
   encodesDeterministically(log: CommandLog): void {
@@ -85,6 +94,13 @@ export class FsmChecks {
     await this.#restoreAndContinue(restored, log);
   }
 
+  async needsNoHistory(log: CommandLog): Promise<void> {
+    using restored = this.#create();
+    const { store } = restored;
+    const compact = (store as unknown as Readonly<Record<symbol, (before: number) => void>>)[COMPACT]!;
+    await this.#restoreAndContinue(restored, log, false, () => compact(store.head));
+  }
+
   async replacesStateOnRestore(log: CommandLog): Promise<void> {
     const entries = this.#entries(log);
     using restored = this.#create();
@@ -100,7 +116,12 @@ export class FsmChecks {
   }
 
   /** Restores the snapshot of a machine that has applied a part of the log, and applies the rest. */
-  async #restoreAndContinue(restored: AnyFsm, log: CommandLog, whileApplying = false): Promise<void> {
+  async #restoreAndContinue(
+    restored: AnyFsm,
+    log: CommandLog,
+    whileApplying = false,
+    afterEach?: () => void,
+  ): Promise<void> {
     const entries = this.#entries(log);
     const cut = Math.floor(log[0]!.chance * (entries.length + 1));
     using machine = this.#create();
@@ -122,7 +143,10 @@ export class FsmChecks {
     assertEqual('the restored state', restored.stateHash(), hash);
     const { answers, hashes } = this.#replay(entries);
     const rest = entries.slice(cut);
-    assertSameResults(rest, applyAll(restored, rest), { answers: answers.slice(cut), hashes: hashes.slice(cut) });
+    assertSameResults(rest, applyAll(restored, rest, afterEach), {
+      answers: answers.slice(cut),
+      hashes: hashes.slice(cut),
+    });
   }
 
   handlesInvalidBytes(log: CommandLog): void {
@@ -146,10 +170,10 @@ export class FsmChecks {
   #entries(log: CommandLog): readonly Entry[] {
     using machine = this.#create();
     let [index, at] = [0, 0];
-    return log.map(({ name, input, gap, later }) => {
+    return log.map(({ name, input, gap, later, data }) => {
       index += this.#gaps ? 1 + gap : 1;
       at += later;
-      return { index, term: 1 + Math.floor(index / 10), data: machine.encode(name, input as never, { at }) };
+      return { index, term: 1 + Math.floor(index / 10), data: data ?? machine.encode(name, input as never, { at }) };
     });
   }
 
@@ -159,11 +183,12 @@ export class FsmChecks {
   }
 }
 
-function applyAll(machine: AnyFsm, entries: readonly Entry[]): Results {
+function applyAll(machine: AnyFsm, entries: readonly Entry[], afterEach?: () => void): Results {
   const [answers, hashes]: [unknown[], string[]] = [[], []];
   for (const entry of entries) {
     answers.push(machine.apply(entry));
     hashes.push(machine.stateHash());
+    afterEach?.();
   }
   return { answers, hashes };
 }

@@ -30,9 +30,10 @@ export interface Check {
 
 /**
  * Checks that your state machine is deterministic, so that all nodes of a cluster agree. The same log must lead to the
- * same answers and states at any time, in batches, with repeated entries, with gaps, and from snapshots. A snapshot
- * must have the state of its index, and a restore must replace everything. Invalid bytes must do no harm. States are
- * compared by their hashes. It needs fast-check, but no test runner: each check is a name and a function.
+ * same answers and states at any time, in batches, with repeated entries, with gaps, from snapshots, and without
+ * history. A snapshot must have the state of its index, and a restore must replace everything. Invalid bytes must do no
+ * harm. Each log begins with the machine's `setupEntries()`, and states are compared by their hashes. It needs
+ * fast-check, but no test runner: each check is a name and a function.
  *
  * @param options `create`, arbitraries by command, and limits; see {@link FsmContractOptions}
  * @returns the checks
@@ -71,7 +72,7 @@ export function fsmContract<S extends Tables, C extends Commands<S, E>, E extend
       const { default: fc } = await import('fast-check');
       const { commands, entriesMax = 30 } = options as unknown as AnyOptions;
       const logs = logsOf(fc, commands, { minLength: isSlow ? entriesMax : 1, maxLength: entriesMax });
-      const property = fc.asyncProperty(logs, async (log) => holds(log));
+      const property = fc.asyncProperty(logs, async (log) => holds(checks.withSetup(log)));
       await fc.assert(property, { numRuns: runs, ...(seed !== undefined && { seed }), ...(isSlow && SLOW) });
     },
   });
@@ -83,6 +84,7 @@ export function fsmContract<S extends Tables, C extends Commands<S, E>, E extend
     check('gives the same results for a batch as for single entries', (log) => checks.appliesInBatches(log)),
     check('ignores entries that it has already applied', (log) => checks.ignoresRepeatedEntries(log)),
     check('has the same state from a snapshot as from the log', async (log) => checks.continuesFromSnapshot(log)),
+    check('needs no history: a restored node that keeps one batch agrees', async (log) => checks.needsNoHistory(log)),
     check('replaces its whole state on restore', async (log) => checks.replacesStateOnRestore(log)),
     check('takes consistent snapshots while it applies entries', async (log) => checks.snapshotsWhileApplying(log)),
     check('handles invalid bytes deterministically', (log) => checks.handlesInvalidBytes(log)),

@@ -81,7 +81,7 @@ export function decider<S, C, F extends AnyFact>(definition: Decider<S, C, F>): 
 
 /**
  * Runs a command on an event stream, within a transaction: computes the stream's state from its events, lets the
- * decider decide, and emits the resulting events into the stream.
+ * decider decide, and emits the resulting events into the stream. Events that were truncated do not count.
  *
  * @param tx the transaction; its store must define the decider's events
  * @param stream the name of the stream, for example `account-7`
@@ -124,12 +124,13 @@ export function decideOn<E extends Events, S, C, F extends FactOf<E>>(
   checkOptions('decideOn', options, ['expect', 'from']);
   const { expect, from } = options;
   const found = tx.stream(stream);
-  if (expect !== undefined) checkStreamPosition(stream, expect, found.head);
+  if (expect !== undefined) checkStreamPosition(stream, expect, found.head, found.start);
   if (from !== undefined) checkSavedState(from, found);
   let state = from === undefined ? by.initialState() : from.state;
   // The stream may also have events of types that the decider does not know; `evolve` must ignore those.
   const after = (event: unknown): S => by.evolve(state, event as F);
-  for (const event of found.read({ from: (from?.position ?? 0) + 1 })) state = after(event);
+  const position = from?.position;
+  for (const event of found.read(position === undefined ? {} : { from: position + 1 })) state = after(event);
   const decided = by.decide(command, state);
   const facts = (Array.isArray(decided) ? decided : [decided]) as readonly FactOf<E>[];
   const events: DomainEvent<E>[] = [];

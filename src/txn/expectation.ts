@@ -9,7 +9,7 @@ import { checkStream } from './emitted-events.js';
 import type { StoreMetadata } from './metadata/store-metadata.js';
 import type { Committer } from './commit/committer.js';
 
-/** Expects that an event stream has no events, at least one, or its last one at a position. */
+/** Expects that an event stream has no events (a deleted one has none), at least one, or a last position. */
 export interface StreamExpectation {
   readonly stream: string;
   readonly is: 'absent' | 'exists' | number;
@@ -35,6 +35,8 @@ export interface ExpectationParts {
   readonly log: Log;
   readonly committer: Committer;
   readonly metadata: StoreMetadata;
+  /** The first position of a stream that was not truncated. */
+  readonly startOf: (stream: string) => number;
   readonly trackReads: TrackReads;
 }
 
@@ -49,7 +51,7 @@ function checkOne(expected: unknown, parts: ExpectationParts): void {
     Record<string, unknown>
   >;
   if ('query' in given) checkQuery(given, parts);
-  else if ('stream' in given) checkStreamHead(given, parts.metadata);
+  else if ('stream' in given) checkStreamHead(given, parts);
   else checkHead(expected as number | Position, parts);
 }
 
@@ -66,22 +68,30 @@ function checkHead(expected: number | Position, { log, committer }: ExpectationP
   );
 }
 
-function checkStreamHead(given: object, metadata: StoreMetadata): void {
+function checkStreamHead(given: object, { metadata, startOf }: ExpectationParts): void {
   checkOptions('expect', given, ['stream', 'is']);
   const { stream, is } = given as { readonly stream: unknown; readonly is?: unknown };
   checkStream(stream);
-  checkStreamPosition(stream, is, metadata.streams.get(stream) ?? 0);
+  checkStreamPosition(stream, is, metadata.streams.get(stream) ?? 0, startOf(stream));
 }
 
-/** Compares an expectation with the last position of a stream. @throws `Conflict`, `OptionInvalid` */
-export function checkStreamPosition(stream: string, is: unknown, head: number): void {
+/**
+ * Compares an expectation with the last position of a stream.
+ *
+ * @param start its first position that was not truncated
+ * @throws `Conflict`, `OptionInvalid`
+ */
+export function checkStreamPosition(stream: string, is: unknown, head: number, start = 1): void {
   const isPosition = typeof is === 'number' && Number.isSafeInteger(is) && is >= 0;
   if (!isPosition && is !== 'absent' && is !== 'exists')
     throw new MemoirError('OptionInvalid', `is must be 'absent', 'exists' or a position from 0, got ${show(is)}`);
-  if (is === 'exists' ? head > 0 : head === (is === 'absent' ? 0 : is)) return;
+  const exists = head >= start;
+  if (isPosition ? is === head : exists === (is === 'exists')) return;
+  const state = exists || head === 0 ? 'is' : 'was deleted';
   throw new MemoirError(
     'Conflict',
-    `the stream ${show(stream)} is at position ${head}, but { is: ${show(is)} } was expected: read again and retry`,
+    `the stream ${show(stream)} ${state} at position ${head}, but { is: ${show(is)} } was expected: ` +
+      'read again and retry',
     { stream, requested: is, actual: head },
   );
 }

@@ -17,6 +17,8 @@ import { checkSameInput, withInputDigest } from './metadata/input-digest.js';
 import { UPGRADED, upgradeSequence, versionSequence } from './metadata/reserved-sequences.js';
 import type { StoreMetadata } from './metadata/store-metadata.js';
 import type { Outbox } from './effects/outbox.js';
+import type { StreamState } from './stream-state/stream-state.js';
+import { rowsOf } from './stream-state/stream-tables.js';
 import type { Projector } from './projector.js';
 import type { Committer } from './commit/committer.js';
 import type { Expirer } from './expiry/expirer.js';
@@ -37,6 +39,9 @@ export interface TransactionRunnerParts {
   readonly clock: () => number;
   readonly classes: FacadeClasses;
   readonly openStream: OpenStream;
+  readonly streamState: StreamState;
+  /** Replaces the lineage of the log in the page tokens of transactions. */
+  readonly lineage?: string | undefined;
   readonly trackReads: TrackReads;
   readonly expirer: Expirer;
   /** Undefined if the store has no projections. */
@@ -88,12 +93,14 @@ export class TransactionRunner {
 
   constructor(parts: TransactionRunnerParts) {
     this.#parts = parts;
-    const { log, committer, metadata, events: definitions, openStream, trackReads } = parts;
-    this.#events = { definitions, metadata, openStream };
+    const { log, committer, metadata, events: definitions, openStream, streamState, trackReads } = parts;
+    const rows = rowsOf(parts.engine);
+    this.#events = { definitions, metadata, openStream, streamState, rows };
     this.#expectations = {
       log,
       committer,
       metadata,
+      startOf: (stream) => streamState.startOf(stream, rows),
       trackReads: (query) => this.forbidDuring(() => trackReads(query)),
     };
   }
@@ -123,7 +130,7 @@ export class TransactionRunner {
         const returned = this.#call(body, tx);
         const changes = engine.changes(changeOf);
         const hasChanges = changes.length > 0 && engine.savepoint !== tx.expired?.writes;
-        const isEmpty = !hasChanges && tx.changedSequences === undefined && tx.events === undefined;
+        const isEmpty = !hasChanges && (tx.changedSequences ?? tx.events ?? tx.truncations) === undefined;
         if (isEmpty && options.evenEmpty !== true) {
           engine.rollback(0);
           return { result: returned, batch: undefined, bytes: 0 };
@@ -261,8 +268,7 @@ export class TransactionRunner {
 
   /** Runs `work` in a transaction of the engine, and rolls that back if anything is thrown. */
   #run<A>(work: (tx: OpenTransaction) => A, { id, meta }: BatchLabels, at = this.now()): A {
-    const { engine, log, committer, limits, development } = this.#parts;
-    const { lineage } = log;
+    const { engine, log, committer, limits, development, lineage = log.lineage } = this.#parts;
     engine.begin();
     const tx = new OpenTransaction({
       engine,
@@ -297,16 +303,16 @@ export class TransactionRunner {
     return Math.max(now, this.#parts.committer.lastAt);
   }
 
-  /** Updates the tables of projections and of the outbox; returns the given changes followed by theirs. */
+  /** Updates the tables of projections, streams and the outbox; returns the given changes followed by theirs. */
   #project(tx: OpenTransaction, own: readonly AnyChange[]): readonly AnyChange[] {
-    const { projector, outbox } = this.#parts;
-    if (projector === undefined && outbox === undefined) return own;
+    const { projector, streamState, outbox } = this.#parts;
     const { events } = tx;
     let changes = own;
     if (projector !== undefined) {
       projector.recordVersions(tx);
       changes = projector.fold(tx, changes, events ?? []);
     }
+    changes = streamState.record(tx, changes);
     return outbox === undefined || events === undefined ? changes : outbox.record(tx, changes, events);
   }
 
@@ -325,7 +331,8 @@ export class TransactionRunner {
   }
 
   #batchOf(tx: OpenTransaction, changes: readonly AnyChange[], { hasGeneratedId, meta }: BatchLabels): AnyBatch {
-    const { metadata, projector, upgrades } = this.#parts;
+    const { metadata, projector, upgrades, streamState } = this.#parts;
+    streamState.recordPrefixes(tx);
     for (const [projection, version] of metadata.storedProjections)
       if (projector?.has(projection) !== true) tx.setSequence(versionSequence(projection), -version);
     if (tx.offset === 1) for (const { name } of upgrades) tx.setSequence(upgradeSequence(name), UPGRADED);

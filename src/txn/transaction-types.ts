@@ -50,7 +50,22 @@ export interface Emitter<E extends Events> {
     options?: { readonly stream?: string },
   ): DomainEvent<Pick<E, N>>;
   /** Returns an event stream, including the events of earlier pending transactions and those emitted in this one. */
-  stream(name: string): EventStream<E>;
+  stream(name: string): WritableEventStream<E>;
+}
+
+/** An event stream in a transaction. One that is part of the state (`streamsAsState`) can be truncated and deleted. */
+export interface WritableEventStream<E extends Events = NoEvents> extends EventStream<E> {
+  /** The first position that was not truncated; 1 if none was. */
+  readonly start: number;
+  /**
+   * Removes the events before a position from the stream. Their batches stay in the log.
+   *
+   * @param before the first position that stays; at most the last position + 1
+   * @throws `OptionInvalid` if the stream is not part of the state, `RangeInvalid`, `TransactionEnded`
+   */
+  truncate(before: number): void;
+  /** Removes all events from the stream, which is then `absent`. Its positions go on. @throws as `truncate` does */
+  delete(): void;
 }
 
 /** Options of `transact`. */

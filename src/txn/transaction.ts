@@ -1,7 +1,7 @@
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { stackFull } from '../platform/stack-guard.js';
 import type { AnyEvent, Meta } from '../log/batch.js';
-import { streamEvent, type LoggedStream } from '../log/streams/event-stream.js';
+import { streamEvent } from '../log/streams/event-stream.js';
 import type { Engine } from '../projections/tables/engine.js';
 import { UntypedTableReader } from '../projections/queries/table-reader.js';
 import {
@@ -13,6 +13,9 @@ import {
 } from './emitted-events.js';
 import { RESERVED_PREFIX } from './metadata/reserved-sequences.js';
 import { seededRandom } from './seeded-random.js';
+import type { StreamReader } from './stream-state/stream-reader.js';
+import type { ReadRow } from './stream-state/stream-tables.js';
+import { TransactionStream } from './stream-state/transaction-stream.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
 import type { Limits, ReferenceChecks, WriteContext } from './writes/write-context.js';
 
@@ -36,6 +39,9 @@ export interface EventContext {
   readonly definitions: EventDefinitions;
   readonly metadata: { readonly streams: StreamHeads };
   readonly openStream: OpenStream;
+  readonly streamState: StreamReader;
+  /** Reads the rows of streams that are state. */
+  readonly rows: ReadRow;
 }
 
 /** A running transaction. It reads the head including its own writes. Its body gets a `PublicTransaction`. */
@@ -54,6 +60,8 @@ export class OpenTransaction implements WriteContext {
   /** The new values of sequences that this transaction has changed. */
   changedSequences: Map<string, number> | undefined;
   indexesRead: WriteContext['indexesRead'];
+  /** The streams that this transaction truncates, each with the first position that stays. */
+  truncations: Map<string, number> | undefined;
   referenceChecks: ReferenceChecks = 'statements';
   readonly violations: MemoirError[] = [];
   bytes = 0;
@@ -174,12 +182,20 @@ export class OpenTransaction implements WriteContext {
   }
 
   /** A stream, including the events that this transaction has emitted so far. */
-  stream(name: unknown): LoggedStream {
+  stream(name: unknown): TransactionStream {
     checkStream(name);
     const { list } = this.emitted;
     const batch = { offset: this.offset, at: this.at, id: this.id, meta: this.meta };
     const own = list.filter(({ stream }) => stream === name).map((event) => streamEvent(batch, event));
-    return this.#events!.openStream(name, this.emitted.headOf(name), own);
+    const { openStream, streamState, rows } = this.#events!;
+    const logged = openStream(name, this.emitted.headOf(name), own);
+    const truncated = (): number => this.truncations?.get(name) ?? 1;
+    return new TransactionStream(streamState.openIn(logged, rows, own, truncated), this);
+  }
+
+  /** Truncates a stream at the end of the transaction. The caller has checked the position. */
+  truncate(stream: string, before: number): void {
+    (this.truncations ??= new Map()).set(stream, before);
   }
 
   get emitted(): EmittedEvents {
@@ -230,7 +246,7 @@ export class PublicTransaction {
     return this.#tx.emitted.emit(type, data, options);
   }
 
-  stream(name: unknown): LoggedStream {
+  stream(name: unknown): TransactionStream {
     return this.#tx.stream(name);
   }
 

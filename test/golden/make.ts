@@ -1,7 +1,7 @@
 /**
  * Writes the folders of a new format: `npx tsx test/golden/make.ts format-1`, or `events-1` for a store with events,
- * `ids-2` for one with generated ids, or `erased-3` for one with erased values. Existing folders are never written
- * again: they stand for the data of users.
+ * `ids-2` for one with generated ids, `erased-3` for one with erased values, `streams-4` for one with streams as
+ * state, or `streams-5` for one with both. Existing folders are never written again: they stand for the data of users.
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,6 +13,7 @@ import { writeErased } from './erased-history.js';
 import { writeIds } from './id-history.js';
 import { eventTables, goldenEvents, writeEvents } from './event-history.js';
 import { goldenTables, timeAfter, write } from './history.js';
+import { streamOptions, writeStreams } from './stream-history.js';
 
 const name = process.argv[2]!;
 const folder = join(import.meta.dirname, name);
@@ -24,6 +25,10 @@ for (const codec of [avro, json]) {
     const options = { tables: eventTables, events: goldenEvents, log, clock: () => timeAfter(store.head) };
     const store: DurableStore<typeof eventTables, typeof goldenEvents> = await openStore(options);
     await writeEvents(store);
+    await store.close();
+  } else if (name.startsWith('streams')) {
+    const store = await openStore({ ...streamOptions, log });
+    await writeStreams(store, name === 'streams-5');
     await store.close();
   } else if (name.startsWith('ids')) {
     const store = await openStore({ tables: eventTables, log });

@@ -4,6 +4,8 @@ import type { ByteCodec, RowReader } from '../schema/byte-codec.js';
 import { findSuccessor, type CurrentRowSchema, type CurrentSchema, type CurrentTableSchema } from './current-schema.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
+import { json } from '../json/json-codec.js';
+import { eventRowReader, EVENTS_TABLE } from './event-rows.js';
 import { shapeIncompatibilities } from './schema-resolution.js';
 import {
   eventNamespace,
@@ -75,13 +77,19 @@ export function migratingReaders(
       const read = isMigrated
         ? raised(migrationReader(codec, table, now, today), table.version, now)
         : keepingReader(codec, table, now, today);
-      return readingOf(now.name, now, read, isMigrated);
+      return readingOf(now.name, now, now.name === EVENTS_TABLE ? withEvents(read, written, today) : read, isMigrated);
     }),
     events: written.events?.map((event, _, all) => {
       const now = findSuccessor(event, today.events ?? [], all);
       return { type: now?.name, read: readerOf(codec, event, now, eventNamespace(event.name)) };
     }),
   };
+}
+
+function withEvents(read: RowReader, written: StoreSchema, today: CurrentSchema): RowReader {
+  return eventRowReader(read, written.events ?? [], today.events ?? [], (event, now) =>
+    readerOf(json, event, now, eventNamespace(event.name)),
+  );
 }
 
 /** True if a table of a projection was written with rows that its definition cannot read. */

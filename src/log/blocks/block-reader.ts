@@ -5,14 +5,12 @@ import type { Entry, ReadableLog, WrittenSchema } from '../byte-log.js';
 import { follows, isLost, lostBlockError, readBlock, rewoundError } from './block-chain.js';
 import type { BlockStore } from './block-store.js';
 import { decodeBlock, firstOffset, type Block } from './block.js';
+import { decodeSchema, encodeSchema } from './stored-schema.js';
 import { BlockSnapshots } from './block-snapshots.js';
 import { LargeValues } from './large-values.js';
 
 /** How often a reader that gets no blocks verifies that the log still has its newest one, in ms. */
 const VERIFY_MS = 1000;
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 /** Reads a replicated log up to the newest block that this process knows. */
 export class BlockReader implements ReadableLog {
@@ -197,7 +195,7 @@ export class BlockReader implements ReadableLog {
   async saveSchema(schema: WrittenSchema): Promise<void> {
     const { fingerprint } = schema;
     if (this.#schemas.has(fingerprint)) return;
-    const bytes = encoder.encode(JSON.stringify(schema));
+    const bytes = encodeSchema(schema);
     const stored = await this.#values.get(schemaName(fingerprint)).catch((error: unknown) => {
       if (!(error instanceof MemoirError) || error.code !== 'Damaged') throw error;
     });
@@ -232,7 +230,7 @@ export class BlockReader implements ReadableLog {
     if (schema === undefined) {
       const bytes = await this.#values.get(schemaName(fingerprint));
       if (bytes === undefined) throw new MemoirError('Damaged', `the log has no schema ${fingerprint}`);
-      schema = JSON.parse(decoder.decode(bytes)) as WrittenSchema;
+      schema = decodeSchema(bytes);
       this.#schemas.set(fingerprint, schema);
     }
     return schema;

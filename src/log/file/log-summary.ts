@@ -13,7 +13,7 @@ import { lockNumbers, lockPath } from './lock/writer-lock.js';
 import { logFilesOf } from './recovery/log-reset.js';
 import { scanToEnd } from './recovery/torn-write.js';
 import { readShutdownMarker } from './recovery/shutdown-marker.js';
-import { readSegmentHeader, SALTED_FORMAT } from './segments/segment-header.js';
+import { FORMATS, readSegmentHeader } from './segments/segment-header.js';
 import { Segment } from './segments/segment.js';
 
 /** What a folder holds, by the names and headers of its files. */
@@ -103,7 +103,7 @@ async function summarizeFile(
       if (isChanged) return { ...about, bytes, fault: 'has a damaged header' };
       const format = notes.get('memoir.format') ?? '';
       const found = { ...about, bytes, format, codec: notes.get('memoir.codec') ?? '' };
-      if (Number(format) > (about.kind === 'segment' ? Number(SALTED_FORMAT) : SNAPSHOT_FORMAT))
+      if (Number(format) > (about.kind === 'segment' ? Number(FORMATS.at(-1)) : SNAPSHOT_FORMAT))
         return { ...found, fault: `has format ${format}, which is newer` };
       return { ...found, schema: notes.get('memoir.schema') ?? '' };
     } finally {

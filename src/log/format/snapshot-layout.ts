@@ -3,8 +3,11 @@ import { storedRowCoder } from '../../codecs/evolution/unknown-fields.js';
 import { schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
 import { BatchEncoder, rowSchema, rowType } from './batch-coder.js';
 
-/** Increased when the format of snapshots changes. Older formats stay readable. */
-export const SNAPSHOT_FORMAT = 2;
+/** The newest format of snapshots. Older formats stay readable. */
+export const SNAPSHOT_FORMAT = 4;
+
+/** Sequences with this prefix are settings that every writer must adhere to. Only format 4 can have them. */
+export const SETTING_PREFIX = 'memoir.setting.';
 
 /**
  * The entries of a snapshot, as branches of one Avro union: the state without its rows, the rows of each table in the
@@ -18,9 +21,9 @@ export class SnapshotLayout {
   readonly coders: readonly RowCoder[];
   readonly batches: BatchEncoder;
   readonly stateBranch = 0;
-  #inFormat1: SnapshotLayout | undefined;
+  readonly #inFormats = new Map<number, SnapshotLayout>();
 
-  constructor(codec: ByteCodec, schema: StoreSchema, format = SNAPSHOT_FORMAT) {
+  constructor(codec: ByteCodec, schema: StoreSchema, format = 2) {
     this.format = format;
     this.codec = codec;
     this.schema = schema;
@@ -45,9 +48,11 @@ export class SnapshotLayout {
     return footerBranch(this.schema, this.format);
   }
 
-  /** The same content in format 1, which older versions of memoir can read. */
-  get inFormat1(): SnapshotLayout {
-    return (this.#inFormat1 ??= new SnapshotLayout(this.codec, this.schema, 1));
+  /** The same content in another format. */
+  inFormat(format: number): SnapshotLayout {
+    if (format === this.format) return this;
+    if (!this.#inFormats.has(format)) this.#inFormats.set(format, new SnapshotLayout(this.codec, this.schema, format));
+    return this.#inFormats.get(format)!;
   }
 
   /** The Avro schema of the entries, as JSON. */

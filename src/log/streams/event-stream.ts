@@ -1,9 +1,10 @@
-import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { MemoirError, show } from '../../platform/errors.js';
 import type { TypeOf } from '../../codecs/values/codec.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { AnyBatch, AnyEvent, Meta } from '../batch.js';
 import type { MemoryLog } from '../memory/memory-log.js';
 import { lineageChangedError } from '../position.js';
+import { oldestNeeded, spanOf, type Span } from './stream-span.js';
 
 /** An event of a stream, with the metadata of its batch. */
 export type StreamEvent<E extends Events> = {
@@ -25,7 +26,7 @@ interface StreamedEvent<N, D> {
 
 /** Selects events of a stream. */
 export interface StreamRange {
-  /** The first position, inclusive; 1 by default. */
+  /** The first position, inclusive; by default 1, or the position at which the stream was truncated. */
   readonly from?: number;
   /** The last position, inclusive; the head by default. */
   readonly to?: number;
@@ -62,13 +63,6 @@ export interface StreamSource {
   readonly tail: readonly AnyStreamEvent[];
 }
 
-interface Span {
-  readonly from: number;
-  readonly to: number;
-  readonly reverse: boolean;
-  readonly limit: number;
-}
-
 export class LoggedStream {
   readonly name: string;
   readonly head: number;
@@ -92,27 +86,9 @@ export class LoggedStream {
   }
 
   read(range: StreamRange = {}): Iterable<AnyStreamEvent> {
-    const span = this.#spanOf(range);
-    if (span.limit > 0) this.#assertAvailable(this.#oldestNeeded(span));
+    const span = spanOf(range, this.head);
+    if (span.limit > 0) this.#assertAvailable(oldestNeeded(span));
     return { [Symbol.iterator]: () => this.#events(span) };
-  }
-
-  #spanOf(range: StreamRange): Span {
-    checkOptions('a stream', range, ['from', 'to', 'reverse', 'limit']);
-    const { from = 1, to = this.head, reverse = false, limit = Infinity } = range;
-    for (const [name, given] of Object.entries({ from, to, limit })) {
-      if (typeof given === 'number' && given >= 0 && (Number.isSafeInteger(given) || given === Infinity)) continue;
-      throw new MemoirError('RangeInvalid', `${name} must be a whole number from 0, got ${show(given)}`);
-    }
-    if (typeof reverse !== 'boolean')
-      throw new MemoirError('RangeInvalid', `reverse must be true or false, got ${show(reverse)}`);
-    return { from: Math.max(1, from), to: Math.min(to, this.head), reverse, limit };
-  }
-
-  /** The oldest position that reading a range may reach, as far as known in advance. */
-  #oldestNeeded({ from, to, reverse, limit }: Span): number {
-    if (from > to) return Infinity;
-    return reverse ? Math.max(from, to - limit + 1) : from;
   }
 
   #assertAvailable(position: number): void {

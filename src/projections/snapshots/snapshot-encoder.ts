@@ -8,7 +8,7 @@ import type { RowCoder } from '../../codecs/schema/byte-codec.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
 import { writeSequences } from '../../log/format/batch-coder.js';
 import { dependencyNotes, hashedSequences } from '../../log/format/dependency-sequences.js';
-import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
+import { SETTING_PREFIX, type SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import type { UnknownTables } from './unknown-tables.js';
 
 type Row = Readonly<Record<string, unknown>>;
@@ -44,7 +44,7 @@ const STEP_BYTES = 1 << 12;
 
 /** Encodes a snapshot. Yields its header and blocks, and undefined between them, so that the caller can pause. */
 export function* encodeSnapshot(current: SnapshotLayout, state: SnapshotState): Generator<Uint8Array | undefined> {
-  const layout = fitsFormat1(state) ? current.inFormat1 : current;
+  const layout = current.inFormat(oldestFormatFor(state));
   const { lineage, offset } = state.view;
   const head = containerHead(layout.avro, {
     ...layout.notes({ lineage, offset }),
@@ -251,4 +251,10 @@ function writeRows(rows: readonly Row[], first: number, table: TableTarget, bloc
 function fitsFormat1({ ids, newest }: SnapshotState): boolean {
   const [first, second] = ids;
   return second === undefined && first?.offset === newest?.offset;
+}
+
+/** The oldest format that can hold a state, so that as many versions of memoir as possible can read it. */
+function oldestFormatFor(state: SnapshotState): number {
+  for (const name of state.sequences.keys()) if (name.startsWith(SETTING_PREFIX)) return 4;
+  return fitsFormat1(state) ? 1 : 2;
 }

@@ -53,7 +53,7 @@ export class Engine {
    */
   constructor(
     definitions: ReadonlyMap<string, TableDefinition>,
-    readonly filterRows: number = Infinity,
+    public filterRows: number = Infinity,
     version = 0,
   ) {
     this.#version = version;

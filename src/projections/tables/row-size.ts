@@ -10,15 +10,23 @@ export class RowSize {
   current = 0;
   /** The same before the running transaction. */
   committed = 0;
-  readonly #isMeasured: boolean;
+  isMeasured: boolean;
 
   constructor({ shape, isMeasured = false }: TableDefinition) {
     this.of = rowSizer(shape);
-    this.#isMeasured = isMeasured;
+    this.isMeasured = isMeasured;
+  }
+
+  /** Begins to keep the size of all rows, unless it is kept already. Call between transactions. */
+  measure(rows: Iterable<readonly [number, Row | undefined]>): void {
+    if (this.isMeasured) return;
+    this.isMeasured = true;
+    for (const [, row] of rows) this.replace(undefined, row);
+    this.endTransaction();
   }
 
   replace(before: Row | undefined, after: Row | undefined): void {
-    if (!this.#isMeasured) return;
+    if (!this.isMeasured) return;
     if (before !== undefined) this.current -= this.of(before);
     if (after !== undefined) this.current += this.of(after);
   }

@@ -312,7 +312,7 @@ export class TableState implements KeyMatcher {
   /** Checks all structures against each other, for versions from `floor` on; throws on a mismatch. */
   check(floor: number): void {
     let live = 0;
-    const size = new RowSize(this.definition);
+    const size = new RowSize({ ...this.definition, isMeasured: this.rowSize.isMeasured });
     for (const [slot, row] of this.rows.entries()) {
       assert(this.#newestWrites[slot] === 0, 'no slot refers to the rollback log after its transaction');
       if (row === undefined) continue;

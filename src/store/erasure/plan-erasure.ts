@@ -47,11 +47,10 @@ export function checkErasure(parts: StoreParts, target: unknown, options: unknow
   return { table, key, fields, texts: texts as readonly string[] | undefined, meta: labels.meta };
 }
 
-/** Whether the store writes a table itself: those of projections, and what effects have to do. */
+/** Whether the store writes a table itself: those of projections and streams, and what effects have to do. */
 export function isDerivedIn({ projector, settings }: Pick<StoreParts, 'projector' | 'settings'>) {
   return (table: string): boolean =>
-    projector?.definitions.some(({ tables }) => tables.has(table)) === true ||
-    settings.outbox?.tables.has(table) === true;
+    projector?.definitions.some(({ tables }) => tables.has(table)) === true || settings.internalTables.has(table);
 }
 
 /** The statement of an erasure. A row that no longer exists can still have a history. */

@@ -1,3 +1,4 @@
+import { EVENTS_TABLE } from '../../codecs/evolution/event-rows.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import { copyPlain, setOwn } from '../../codecs/values/plain-data.js';
 import { equalPlain } from '../../codecs/values/equality.js';
@@ -169,7 +170,8 @@ export class Scrubber {
   }
 
   #fieldsOfRow(table: string, row: Row): IsField | undefined {
-    if (table !== DELIVERIES_TABLE) return this.#fieldsIn(this.#tables.get(table)!.definition.shape);
+    if (table !== DELIVERIES_TABLE && table !== EVENTS_TABLE)
+      return this.#fieldsIn(this.#tables.get(table)!.definition.shape);
     const ofEvent = this.#fieldsOfEvent(row['type'] as string);
     return ofEvent && ((name) => Object.hasOwn(row, name) || ofEvent(name));
   }

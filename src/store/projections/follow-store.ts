@@ -174,6 +174,9 @@ function createProjectionParts(
       events: new Map(),
       projections: [definition],
       outbox: undefined,
+      streamPrefixes: undefined,
+      internalTables: new Set<string>(),
+      machine: undefined,
       upgrades: [],
     },
   };

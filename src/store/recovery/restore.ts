@@ -11,7 +11,7 @@ import type { StoreParts } from '../store-parts.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../upgrades/pending-upgrades.js';
 import { rebuildOutdated } from '../../txn/projection-build/offline-build.js';
 import type { RestoreOptions } from '../types/options.js';
-import { withoutUnknownProjections } from '../../txn/metadata/reserved-sequences.js';
+import { streamPrefixesIn, withoutUnknownProjections } from '../../txn/metadata/reserved-sequences.js';
 import { DependencyRecord } from '../../txn/projection-build/dependency-record.js';
 import { refuseOutdated } from '../../txn/projection-build/projection-versions.js';
 import { adoptProjections } from '../../txn/projection-build/stored-projections.js';
@@ -58,7 +58,7 @@ export class SnapshotRestore {
     const { codec } = parts.settings;
     const { engine, plan } = createLoadTarget(parts, options);
     const { image, loaded } = await LoadedState.verified(given as Uint8Array, { codec, ...reading }, engine, plan);
-    checkUpgrades(loaded, parts);
+    checkState(loaded, parts);
     await updateProjections(loaded, image, parts, options);
     parts.streams.checkOpen();
     return new SnapshotRestore(parts, image, loaded, options);
@@ -106,7 +106,7 @@ export class SnapshotRestore {
     if (this.#loaded === undefined || !present.hasSameDefinitions(this.#loaded.engine)) {
       const { engine, plan } = createLoadTarget(this.#parts, this.#options);
       const loaded = await LoadedState.loadInSlices(this.#image, engine, plan);
-      checkUpgrades(loaded, this.#parts);
+      checkState(loaded, this.#parts);
       await updateProjections(loaded, this.#image, this.#parts, this.#options);
       this.#loaded = loaded;
     }
@@ -126,8 +126,9 @@ function createLoadTarget(
   return { engine, plan: { development, stateHash, sliceMs: sliceMsOf(options), scheduler: platform, today } };
 }
 
-/** Refuses a state without the upgrades of the store: they run only when a store is opened. */
-function checkUpgrades(loaded: LoadedState, { settings }: StoreParts): void {
+/** Refuses a state with streams that the store would lose, or without its upgrades, which run only when it opens. */
+function checkState(loaded: LoadedState, { settings, transactionParts }: StoreParts): void {
+  transactionParts.streamState.checkOption(streamPrefixesIn(loaded.sequences));
   const advice =
     'create a store from it with the option `snapshot`, which runs the upgrade, and restore a snapshot of that store';
   refuseMissingUpgrades(missingUpgrades(settings.upgrades, loaded), 'the snapshot', advice);

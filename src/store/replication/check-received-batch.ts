@@ -10,6 +10,7 @@ import type { Engine } from '../../projections/tables/engine.js';
 import { checkNextOffset } from './batch-applier.js';
 import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../txn/effects/outbox-tables.js';
 import { refusal, type EventDefinitions } from '../../txn/emitted-events.js';
+import { STREAM_TABLES } from '../../txn/stream-state/stream-tables.js';
 
 /** The store that receives the batch. */
 export interface ReceivingStore {
@@ -81,11 +82,16 @@ function checkChange(given: unknown, offset: number, { engine }: ReceivingStore)
 
 function undefinedTable(name: unknown, offset: number): MemoirError {
   const isOutbox = name === EFFECTS_TABLE || name === DELIVERIES_TABLE;
+  const option = isOutbox ? 'effects' : STREAM_TABLES.has(name as string) ? 'streamsAsState' : undefined;
   const problem = `batch ${offset} changes the table ${show(name)}, which the replica does not define`;
-  return new MemoirError('DefinitionInvalid', isOutbox ? `${problem}: pass it the same \`effects\`` : problem, {
-    ...(typeof name === 'string' && { table: name }),
-    offset,
-  });
+  return new MemoirError(
+    'DefinitionInvalid',
+    option === undefined ? problem : `${problem}: pass it the same \`${option}\``,
+    {
+      ...(typeof name === 'string' && { table: name }),
+      offset,
+    },
+  );
 }
 
 function checkEvent(given: unknown, offset: number, { events }: ReceivingStore): AnyEvent {

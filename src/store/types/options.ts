@@ -31,6 +31,13 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
    * show what is due.
    */
   readonly effects?: readonly Effects[];
+  /**
+   * Makes the events of all streams, or of those whose names begin with one of these prefixes, part of the state: they
+   * are in memory, in snapshots and in the state hash until a transaction truncates or deletes the stream. It applies
+   * from the next batch on, and cannot be switched off. In a state machine, `setupEntries` switches it on.
+   * Default: false.
+   */
+  readonly streamsAsState?: boolean | readonly string[];
   /** How much history to keep. Default: the last 100,000 batches. */
   readonly keep?: Keep;
   /**

@@ -1,7 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyEvent } from '../../log/batch.js';
-import type { LoggedStream } from '../../log/streams/event-stream.js';
 import type { UntypedTableReader } from '../../projections/queries/table-reader.js';
+import type { TransactionStream } from '../stream-state/transaction-stream.js';
 
 /** What the body of `transactAsync` can use of its transaction. */
 export interface AsyncTransactionMembers {
@@ -10,7 +10,7 @@ export interface AsyncTransactionMembers {
   nextId(name: string, options?: unknown): number;
   random(): number;
   emit(type: unknown, data: unknown, options?: { readonly stream?: unknown }): AnyEvent;
-  stream(name: unknown): LoggedStream;
+  stream(name: unknown): TransactionStream;
 }
 
 /**
@@ -43,7 +43,7 @@ export class AsyncFacade {
     return this.#tx.emit(type, data, options);
   }
 
-  stream(name: unknown): LoggedStream {
+  stream(name: unknown): TransactionStream {
     return this.#tx.stream(name);
   }
 

@@ -3,13 +3,13 @@ import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import type { AnyEvent, Meta } from '../../log/batch.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
-import type { LoggedStream } from '../../log/streams/event-stream.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
 import { ReadSet } from '../../projections/queries/read-set.js';
 import { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import { Engine } from '../../projections/tables/engine.js';
-import { checkStream } from '../emitted-events.js';
 import { seededRandom } from '../seeded-random.js';
+import { STREAMS_TABLE, type ReadRow } from '../stream-state/stream-tables.js';
+import type { TransactionStream } from '../stream-state/transaction-stream.js';
 import type { UntypedTableWriter } from '../writes/table-writer.js';
 import type { TransactionRunnerParts } from '../transaction-runner.js';
 import { deleteRows } from '../references/delete-referrers.js';
@@ -139,6 +139,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     }
     for (const { type, data, stream } of this.#own.tx.events ?? [])
       target.emit(type, data, stream === undefined ? {} : { stream });
+    for (const [stream, before] of this.#own.tx.truncations ?? []) target.stream(stream).truncate(before);
   }
 
   end(): void {
@@ -185,11 +186,9 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     return this.#ownWrites().tx.emitted.emit(type, data, options);
   }
 
-  stream(name: unknown): LoggedStream {
+  stream(name: unknown): TransactionStream {
     this.assertOpen();
-    if (this.#own !== undefined) return this.#own.tx.stream(name);
-    checkStream(name);
-    return this.#start.parts.openStream(name, this.#streams.get(name) ?? 0, []);
+    return this.#ownWrites().tx.stream(name);
   }
 
   #ownWrites(): OwnWrites {
@@ -198,11 +197,12 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
 
   #createOwnWrites(): OwnWrites {
     const { parts, id, meta } = this.#start;
-    const { engine, limits, events: definitions, openStream, development, clock, committer } = parts;
+    const { engine, limits, events: definitions, openStream, streamState, development, clock, committer } = parts;
     const own = new Engine(new Map());
     own.references = engine.references;
     own.begin();
-    const events = { definitions, openStream, metadata: { streams: this.#streams } };
+    const rows: ReadRow = (name, key) => this.table(name, true).get(name === STREAMS_TABLE ? key[0] : key);
+    const events = { definitions, openStream, streamState, rows, metadata: { streams: this.#streams } };
     const at = Math.max(Math.trunc(clock()), committer.lastAt);
     const { lineage, offset } = this;
     const labels = { lineage, offset: offset + 1, at, id, meta };

@@ -6,13 +6,16 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { refusal, type EventDefinitions } from '../emitted-events.js';
 import type { DeliveryRow } from './outbox-tables.js';
 
+type StoredEvent = Readonly<Pick<DeliveryRow, 'type' | 'data'>> &
+  Pick<AnyEvent, 'stream' | 'position'> & { readonly version: number };
+
 /**
  * The event of a delivery, converted to the present definition of its type: a program may have changed it while the
  * delivery was due.
  *
  * @throws `EventUnknown` if the type no longer exists, `EventInvalid` if the data do not fit
  */
-export function storedEvent(events: EventDefinitions, row: DeliveryRow): AnyEvent {
+export function storedEvent(events: EventDefinitions, row: StoredEvent): AnyEvent {
   const { stream, position } = row;
   const [type, definition] = definitionOf(events, row.type);
   try {
@@ -34,7 +37,7 @@ function definitionOf(events: EventDefinitions, type: string): readonly [string,
 }
 
 /** As logs are read: migration steps convert older versions, and the options of fields what has the present one. */
-function convert({ shape, migrations }: EventDefinition, { data, version }: DeliveryRow): unknown {
+function convert({ shape, migrations }: EventDefinition, { data, version }: StoredEvent): unknown {
   if (version <= migrations.length)
     return migrations.slice(version - 1).reduce<unknown>((older, step) => step(older as typeof data), data);
   if (shape.kind !== 'record') return data;

@@ -1,4 +1,5 @@
 import { DEPENDENCY_PREFIX, isHashedSequence } from '../../log/format/dependency-sequences.js';
+import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
 
 /** Sequences with this prefix hold internal state; `nextId` refuses them. */
 export const RESERVED_PREFIX = 'memoir.';
@@ -22,6 +23,22 @@ export const UPGRADES_BASE = `${RESERVED_PREFIX}upgrades-base`;
  */
 export function upgradeSequence(upgrade: string): string {
   return UPGRADE_PREFIX + upgrade;
+}
+
+/** The sequence whose value is the offset from which the streams with a prefix are part of the state. */
+export function streamsSequence(prefix: string): string {
+  return `${SETTING_PREFIX}streams.${prefix}`;
+}
+
+/** The prefixes that have a `streamsSequence`. */
+export function streamPrefixesIn(sequences: ReadonlyMap<string, number>): readonly string[] {
+  const start = streamsSequence('');
+  return [...sequences.keys()].filter((name) => name.startsWith(start)).map((name) => name.slice(start.length));
+}
+
+/** The sequence whose value is a limit of a state machine. */
+export function limitSequence(name: string): string {
+  return `${SETTING_PREFIX}limit.${name}`;
 }
 
 /** The offset of the newest batch that has erased a row. */

@@ -5,11 +5,11 @@ import { compactedError, inFutureError, offsetOf, type Position } from '../../lo
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { Committer } from '../commit/committer.js';
 import type { StoreMetadata } from '../metadata/store-metadata.js';
-import type { Outbox } from '../effects/outbox.js';
 import type { Expirer } from '../expiry/expirer.js';
 import { changesOfBody } from './expired-changes.js';
 import type { DeletionParts } from './expired-rows.js';
 import type { Projector } from '../projector.js';
+import { truncatedStream } from '../stream-state/stream-writes.js';
 import type { AnyBody, AnyTransactOptions } from '../transaction-runner.js';
 import { PublicTransaction } from '../transaction.js';
 import { revertRows } from './revert-rows.js';
@@ -26,7 +26,7 @@ export interface UndoParts {
   readonly metadata: StoreMetadata;
   /** Undefined if the store has no projections. */
   readonly projector: Projector | undefined;
-  readonly settings: { readonly outbox: Outbox | undefined };
+  readonly settings: { readonly internalTables: ReadonlySet<string> };
   readonly transactionParts: DeletionParts & { readonly expirer: Expirer };
 }
 
@@ -65,12 +65,13 @@ export function undoTransaction(
     body: (tx) => {
       const batch = readBatch(parts, undoes);
       if (batch.events.length > 0 && compensate === undefined) throw eventsError(batch);
+      const truncated = compensate === undefined ? truncatedStream(batch.changes) : undefined;
+      if (truncated !== undefined) throw truncationError(undoes, truncated);
       if (parts.metadata.partial.has(undoes)) throw partialError(undoes);
       const { projector, settings } = parts;
       // The tables of projections are folded from the restored rows. What was sent cannot be taken back.
       const isDerived = (table: string): boolean =>
-        projector?.definitions.some(({ tables }) => tables.has(table)) === true ||
-        settings.outbox?.tables.has(table) === true;
+        projector?.definitions.some(({ tables }) => tables.has(table)) === true || settings.internalTables.has(table);
       const open = PublicTransaction.openOf(tx);
       let changes: AnyBatch['changes'] = batch.changes.filter(({ table }) => !isDerived(table));
       // After a jump of the clock, rows have not expired by the time of their batch.
@@ -111,6 +112,15 @@ function partialError(offset: number): MemoirError {
     `batch ${offset} cannot be undone, because it also changed tables that are not defined here: define them, or ` +
       'open the log with `drop` if they are no longer needed',
     { offset },
+  );
+}
+
+function truncationError(offset: number, stream: string): MemoirError {
+  return new MemoirError(
+    'OptionInvalid',
+    `batch ${offset} truncated the stream ${show(stream)}, which cannot be taken back: to undo its other changes, ` +
+      'pass `compensate`, a function of tx and the batch',
+    { offset, stream },
   );
 }
 

@@ -10,6 +10,7 @@ import { fileLog } from '../../../src/log-file.js';
 import { eraseSome } from '../../golden/erased-history.js';
 import { eventsInMemory, eventTables, goldenEvents } from '../../golden/event-history.js';
 import { goldenTables, inMemory } from '../../golden/history.js';
+import { streamOptions } from '../../golden/stream-history.js';
 import { root } from '../../support/repository.js';
 
 const golden = join(root, 'test/golden');
@@ -140,5 +141,33 @@ it.each([avro, json])(
     store.check();
     await store.close();
     expect(await log.verify()).toMatchObject({ isWhole: true, isClean: true, head: 10 });
+  },
+);
+
+describe.each(['4', '5'].flatMap((format) => [avro, json].map((codec) => [format, codec.name, codec] as const)))(
+  'a folder of streams-%s with rows as %s',
+  (format, name, codec) => {
+    it.each([
+      ['its snapshot', true],
+      ['only its log', false],
+    ])('is read completely from %s, and continued in its format', async (_, withSnapshot) => {
+      const dir = join(folder, `streams-${format}-${name}-${withSnapshot}`);
+      cpSync(join(golden, `streams-${format}`, name), dir, { recursive: true });
+      const filesOf = (kind: string) => readdirSync(dir).filter((file) => file.startsWith(kind));
+      if (!withSnapshot) for (const file of filesOf('snapshot-')) rmSync(join(dir, file));
+      const store = await openStore({ ...streamOptions, log: fileLog({ dir, codec }) });
+      const to = format === '4' ? 'ada@example.org' : 'gone';
+      const events = [2, 3, 4].map((n) => ({ position: n, meta: { actor: 'cron' }, data: { to, n } }));
+      expect([...store.stream('mail-1').read()]).toMatchObject(events);
+      expect(store.stream('mail-2')).toMatchObject({ head: 1, floor: 2 });
+      await store.transact((tx) => tx.stream('mail-1').delete());
+      await store.saveSnapshot();
+      store.check();
+      await store.close();
+      const formatOf = (file: string) => /memoir\.format.(\d)/s.exec(readFileSync(join(dir, file), 'latin1'))![1];
+      expect(new Set(filesOf('log-').map(formatOf))).toEqual(new Set([format]));
+      expect(new Set(filesOf('snapshot-').map(formatOf))).toEqual(new Set(['4']));
+      expect(await fileLog({ dir, codec }).verify()).toMatchObject({ isWhole: true });
+    });
   },
 );

@@ -4,6 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Entry } from '../../../src/fsm.js';
 import { fsmContract, type Check } from '../../../src/testing.js';
 import { create, createWithPid } from '../../support/contract-machine.js';
+import { payingMachine } from '../../support/paying-machine.js';
 import * as clockReadingMachines from '../../support/clock-reading-machines.js';
 
 type Machine = ReturnType<typeof create>;
@@ -72,12 +73,41 @@ it('fsmContract rejects a machine without state hashes', () => {
 
 const AT_ANY_TIME = 'gives the same answers and states at any time';
 const FROM_SNAPSHOT = 'has the same state from a snapshot as from the log';
+const NO_HISTORY = 'needs no history: a restored node that keeps one batch agrees';
 const REPLACES_STATE = 'replaces its whole state on restore';
 const CONSISTENT_SNAPSHOTS = 'takes consistent snapshots while it applies entries';
 
 const IN_OTHER_PROCESS = 'gives the same results in another process';
 
+const accounts = { pay: fc.record({ id, cents: fc.nat(9) }), statement: fc.record({ id }) };
+const paying = (options: object) =>
+  fsmContract({ create: () => payingMachine(options), commands: accounts, runs: 5, entriesMax: 12, seed: 7 });
+
+describe('a machine with streams as state', () => {
+  for (const { name, run } of paying({ streamsAsState: true })) it(name, run);
+});
+
 describe('the contract fails if', () => {
+  it('a command reads a stream that is not state', async () => {
+    const check = paying({}).find(({ name }) => name === NO_HISTORY);
+    expect(await messageOf(check!)).toMatch(/reads events of the stream .* `streamsAsState`/);
+  });
+
+  it('its state depends on whether retention has removed a batch', async () => {
+    const faulty = () => {
+      let [floor, restoredAt] = [1, 0];
+      const machine = create(() => (floor > restoredAt + 1 ? 1 : 0));
+      return withMethods(machine, (inner) => ({
+        restore: (source) => inner.restore(source).then(() => void (restoredAt = inner.store.head)),
+        apply: (entry) => {
+          ({ floor } = inner.store);
+          return inner.apply(entry);
+        },
+      }));
+    };
+    expect(await failing([...only(FROM_SNAPSHOT, faulty), ...only(NO_HISTORY, faulty)])).toEqual([NO_HISTORY]);
+  });
+
   it.each<readonly [string, () => number]>([
     ['Date.now', () => Date.now()],
     ['new Date', () => new Date().getFullYear()],
@@ -135,7 +165,7 @@ describe('the contract fails if', () => {
       let count = 0;
       return create(() => (count += 1));
     };
-    expect(await failing(contract(faulty))).toEqual([FROM_SNAPSHOT, REPLACES_STATE, CONSISTENT_SNAPSHOTS]);
+    expect(await failing(contract(faulty))).toEqual([FROM_SNAPSHOT, NO_HISTORY, REPLACES_STATE, CONSISTENT_SNAPSHOTS]);
   });
 
   it('its restore keeps some of the old state', async () => {

@@ -2,6 +2,7 @@ import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { containerHead, readHead } from '../../../codecs/bytes/avro-container.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import type { WrittenSchema } from '../../byte-log.js';
+import { hasStreamState } from '../../format/batch-schema.js';
 import { DIGEST_BYTES, equalBytes } from '../../format/frame.js';
 import type { DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
@@ -36,7 +37,9 @@ export interface SegmentHeader extends SegmentHeaderFields {
 export const SEGMENT_FORMAT = '2';
 /** The format of all segments since the first erasure. The digests of its entries are salted. */
 export const SALTED_FORMAT = '3';
-const FORMATS: readonly unknown[] = ['1', SEGMENT_FORMAT, SALTED_FORMAT];
+/** What the files call those two if the store has streams as state. Their bytes are laid out the same way. */
+const WITH_STREAMS: Readonly<Record<string, string>> = { [SEGMENT_FORMAT]: '4', [SALTED_FORMAT]: '5' };
+export const FORMATS: readonly string[] = ['1', SEGMENT_FORMAT, SALTED_FORMAT, ...Object.values(WITH_STREAMS)];
 /** The limit for a header; a larger one is damaged. */
 const HEADER_BYTES_MAX = 2 ** 26;
 /** The size of the magic number of Avro files. */
@@ -53,7 +56,7 @@ export function encodeSegmentHeader(head: SegmentHeaderFields): SegmentHeader {
     ...head.schema.notes,
     'memoir.fingerprint': head.schema.fingerprint,
     'memoir.kind': 'log',
-    'memoir.format': head.format,
+    'memoir.format': hasStreamState(head.schema) ? WITH_STREAMS[head.format]! : head.format,
     'memoir.lineage': head.lineage,
     'memoir.base': String(head.base),
     'memoir.previous': toHex(head.previous),
@@ -121,7 +124,7 @@ function parseHeader(bytes: Uint8Array): SegmentHeader {
   const base = Number(notes.get('memoir.base'));
   const fsync = notes.get('memoir.fsync');
   const head = encodeSegmentHeader({
-    format,
+    format: Object.keys(WITH_STREAMS).find((plain) => WITH_STREAMS[plain] === format) ?? format,
     base,
     lineage: notes.get('memoir.lineage') ?? '',
     previous: parseDigest(notes.get('memoir.previous') ?? ''),

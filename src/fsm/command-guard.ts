@@ -1,0 +1,57 @@
+import { MemoirError } from '../index.js';
+
+/** Notices when the running command uses something that is local to this node, so that its outcome may be, too. */
+export class CommandGuard {
+  #name: string | undefined;
+  #index = 0;
+  #error: MemoirError | undefined;
+
+  get isInCommand(): boolean {
+    return this.#name !== undefined;
+  }
+
+  /** Runs a handler. @throws the error of `halt` if that was called, whatever the handler has returned or thrown */
+  run(name: string, index: number, handler: () => unknown): unknown {
+    this.#name = name;
+    this.#index = index;
+    this.#error = undefined;
+    let result: unknown;
+    try {
+      result = handler();
+    } catch (error) {
+      this.#throwIfHalted();
+      throw error;
+    } finally {
+      this.#name = undefined;
+    }
+    this.#throwIfHalted();
+    return result;
+  }
+
+  #throwIfHalted(): void {
+    if (this.#error !== undefined) throw this.#error;
+  }
+
+  /** True for the error with which the last handler must halt the machine. */
+  isHalt(error: unknown): error is MemoirError {
+    return error !== undefined && error === this.#error;
+  }
+
+  /**
+   * Makes the running command halt the machine. Returns the error to throw.
+   *
+   * @param problem continues "the command …"
+   */
+  halt(problem: string, advice: string, cause?: unknown): MemoirError {
+    const fields = cause === undefined ? {} : { cause };
+    // A command can return a stream, which its caller reads later.
+    if (!this.isInCommand) return new MemoirError('OffsetCompacted', `the result of a command ${problem}`, fields);
+    return (this.#error ??= new MemoirError(
+      'EntryInvalid',
+      `entry ${this.#index}: the command ${this.#name} ${problem}. The machine has halted: restore a snapshot that ` +
+        'another node has taken after this entry. If all nodes have halted, deploy a handler that answers this entry ' +
+        `without reading history. ${advice}`,
+      { reason: 'NodeLocal', offset: this.#index, ...fields },
+    ));
+  }
+}

@@ -1,0 +1,64 @@
+import * as t from 'io-ts';
+
+import type { Codec, Tables, Transaction } from '../index.js';
+import type { Command } from './types.js';
+
+const Settings = t.strict({ streams: t.readonlyArray(t.string), limits: t.record(t.string, t.Int) });
+
+const StoredEvent = t.strict({
+  position: t.Int,
+  offset: t.Int,
+  at: t.number,
+  id: t.union([t.string, t.undefined]),
+  meta: t.UnknownRecord,
+  type: t.string,
+  version: t.Int,
+  data: t.UnknownRecord,
+  stream: t.string,
+});
+
+const Portion = t.strict({
+  streams: t.readonlyArray(
+    t.strict({ stream: t.string, from: t.Int, to: t.Int, events: t.readonlyArray(StoredEvent) }),
+  ),
+});
+
+type Settings = t.TypeOf<typeof Settings>;
+type Portion = t.TypeOf<typeof Portion>;
+
+/** What the store of a state machine gives it besides its public methods. */
+export interface StoreSetup {
+  /** Makes transactions adhere to the limits that the log has now. */
+  adoptLimits(): void;
+  /** The limits and stream prefixes of this node; undefined if the log has the same. */
+  unloggedSettings(): Settings | undefined;
+  recordSettings(tx: Transaction<Tables>, settings: Settings): void;
+  /** The events that this node has in its history, and that are missing in streams of the state. */
+  olderEvents(): readonly Portion['streams'][];
+  addOlderEvents(tx: Transaction<Tables>, portion: Portion['streams']): void;
+}
+
+const SETTINGS = 'memoir.settings';
+const OLDER_EVENTS = 'memoir.older-events';
+
+export const SETUP_COMMANDS: readonly string[] = [SETTINGS, OLDER_EVENTS];
+
+/** The commands that every state machine has. */
+export function setupCommands(setup: StoreSetup): Readonly<Record<string, Command<Tables, never, unknown>>> {
+  const command = <I>(codec: Codec, handler: (tx: Transaction<Tables>, input: I) => void) => ({
+    codec,
+    handler,
+    options: {},
+  });
+  return {
+    [SETTINGS]: command<Settings>(Settings, (tx, settings) => setup.recordSettings(tx, settings)),
+    [OLDER_EVENTS]: command<Portion>(Portion, (tx, { streams }) => setup.addOlderEvents(tx, streams)),
+  };
+}
+
+/** The names and inputs of the commands that bring the log up to date with a node. */
+export function* pendingSetup(setup: StoreSetup): Generator<readonly [string, unknown], void, undefined> {
+  const settings = setup.unloggedSettings();
+  if (settings !== undefined) yield [SETTINGS, settings];
+  for (const streams of setup.olderEvents()) yield [OLDER_EVENTS, { streams }];
+}

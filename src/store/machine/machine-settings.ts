@@ -1,0 +1,45 @@
+import { ByteReader } from '../../codecs/bytes/byte-reader.js';
+import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
+import { json } from '../../codecs/json/json-codec.js';
+import { shapeToJson } from '../../codecs/shapes/shape-json.js';
+import type { Shape } from '../../codecs/shapes/shape.js';
+import type { Normalize } from '../../codecs/values/validate-and-copy.js';
+import type { HaltCommand } from '../../txn/stream-state/local-stream.js';
+
+/** The key of an option that only `memoir/fsm` passes. Its value is `MachineSettings`. */
+const MACHINE = Symbol.for('memoir.machine');
+
+/** What a state machine tells its store. */
+export interface MachineSettings {
+  readonly halt: HaltCommand;
+  /** The lineage in the page tokens of transactions, if that of the log is different on each node. */
+  readonly lineage: string | undefined;
+  /** Receives the store's `MachineSetup`. */
+  readonly attach: (setup: unknown) => void;
+}
+
+export function machineOf(options: object): MachineSettings | undefined {
+  return (options as { readonly [MACHINE]?: MachineSettings })[MACHINE];
+}
+
+/**
+ * Makes tables or event types store the names of maps in the order that they have when they are decoded. Otherwise, a
+ * command would find them in the order of insertion on one node, and sorted on another that was restored.
+ */
+export function withSortedMaps<D extends { readonly shape: Shape; readonly normalize: Normalize }>(
+  definitions: ReadonlyMap<string, D>,
+): ReadonlyMap<string, D> {
+  return new Map(
+    [...definitions].map(([name, definition]) => {
+      const { shape, normalize } = definition;
+      if (!/"kind":"(map|plain)"/.test(shapeToJson(shape))) return [name, definition];
+      const { write, read } = json.coder(shape, 'memoir.sorted');
+      const sorted: Normalize = (value, limits) => {
+        const to = new ByteWriter();
+        write(normalize(value, limits), to);
+        return read(new ByteReader(to.since(0)));
+      };
+      return [name, { ...definition, normalize: sorted }];
+    }),
+  );
+}
