@@ -20,6 +20,8 @@ export interface MetricDefinition {
 export interface NumberMetric extends MetricDefinition {
   /** `sum`: can go down, and can be added up over its labels; `gauge`: cannot be added up. */
   readonly kind: 'counter' | 'sum' | 'gauge';
+  /** True for a Unix time, whose age is of interest. */
+  readonly isTimestamp?: boolean;
   readonly read: (stats: StoreStats, labels: LabelLimit) => readonly Sample[];
 }
 
@@ -169,6 +171,7 @@ const LABELLED: readonly NumberMetric[] = [
   {
     ...{ prometheus: 'memoir_effect_oldest_timestamp_seconds', openTelemetry: 'memoir.effect.oldest' },
     ...{ kind: 'gauge', unit: 's', help: 'Unix time of the oldest event that an effect has yet to handle.' },
+    isTimestamp: true,
     read: ({ effects }) =>
       effects.flatMap(({ name: effect, oldest }) =>
         oldest === undefined ? [] : [{ value: oldest / 1000, labels: { effect } }],

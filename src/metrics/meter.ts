@@ -1,3 +1,4 @@
+import type { StoreStats } from '../index.js';
 import { HISTOGRAMS, NUMBERS, type NumberMetric } from './definitions.js';
 import type { NamedStore } from './named-store.js';
 import type { Labels } from './sample.js';
@@ -29,22 +30,56 @@ export interface Meter {
 
 /** Creates the instruments of all metrics, and returns a function that ends the measurements. */
 export function addInstruments(meter: Meter, stores: readonly NamedStore[]): () => void {
-  const instruments = NUMBERS.map((metric) => ({ metric, instrument: createInstrument(meter, metric) as never }));
-  const observables = instruments.map(({ instrument }) => instrument);
+  const all = NUMBERS.map((metric) => new ObservedMetric(metric, createInstrument(meter, metric) as never));
+  const instruments = all.map(({ instrument }) => instrument);
+  let measured = stores;
   const observeAll = (observer: BatchObserver): void => {
-    for (const { name, store, labels: limit } of stores) {
-      const stats = store.stats();
-      for (const { metric, instrument } of instruments)
-        for (const { value, labels } of metric.read(stats, limit))
-          observer.observe(instrument, value, attributesOf({ store: name, ...labels }));
-    }
+    const read = measured.map((named) => ({ ...named, stats: named.store.stats() }));
+    for (const one of all) one.observe(observer, read);
+    if (measured.length === 0) meter.removeBatchObservableCallback(observeAll, instruments);
   };
-  meter.addBatchObservableCallback(observeAll, observables);
+  meter.addBatchObservableCallback(observeAll, instruments);
   const stopRecording = recordDurations(meter, stores);
   return () => {
-    meter.removeBatchObservableCallback(observeAll, observables);
+    // The callback stays for one more export, in which it ends all series.
+    measured = [];
     stopRecording();
   };
+}
+
+/**
+ * A metric and its time series. The SDK goes on exporting the last value of a series that is no longer observed
+ * (`TemporalMetricProcessor.merge` in @opentelemetry/sdk-metrics), so such a series gets a value that means "none".
+ */
+class ObservedMetric {
+  readonly instrument: never;
+  readonly #metric: NumberMetric;
+  /** The attributes of all series so far. The SDK keeps them, too. */
+  readonly #series = new Map<string, Labels>();
+
+  constructor(metric: NumberMetric, instrument: never) {
+    this.#metric = metric;
+    this.instrument = instrument;
+  }
+
+  observe(observer: BatchObserver, stores: readonly (NamedStore & { readonly stats: StoreStats })[]): void {
+    const { kind, read, isTimestamp = false } = this.#metric;
+    const ended = new Map(this.#series);
+    for (const { name, stats, labels: limit } of stores) {
+      for (const { value, labels } of read(stats, limit)) {
+        const attributes = attributesOf({ store: name, ...labels });
+        const key = JSON.stringify(attributes);
+        this.#series.set(key, attributes);
+        ended.delete(key);
+        observer.observe(this.instrument, value, attributes);
+      }
+    }
+    // The last value of a counter stays true.
+    if (kind === 'counter') return;
+    // Alerts compare a timestamp with the present time, so 0 would be the worst value of all.
+    const none = isTimestamp ? Date.now() / 1000 : 0;
+    for (const attributes of ended.values()) observer.observe(this.instrument, none, attributes);
+  }
 }
 
 function createInstrument(meter: Meter, { kind, openTelemetry, unit, help: description }: NumberMetric): object {

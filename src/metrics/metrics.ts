@@ -13,7 +13,7 @@ export interface StoreMetrics {
    * Gives the same metrics to OpenTelemetry, which reads them whenever it exports.
    *
    * @param meter from `metrics.getMeter('memoir')` of `@opentelemetry/api`, after the program has set up its SDK
-   * @returns a function that stops it
+   * @returns a function that stops it; the next export then sets all series but the counters to 0
    */
   addTo(meter: Meter): () => void;
 }

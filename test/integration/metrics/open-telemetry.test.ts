@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { InMemoryMetricExporter, MeterProvider, PeriodicExportingMetricReader } from '@opentelemetry/sdk-metrics';
 import * as t from 'io-ts';
-import { openStore, table } from 'memoir';
+import { createStore, effects, openStore, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { metrics } from 'memoir/metrics';
 import { expect, it, onTestFinished } from 'vitest';
@@ -24,9 +24,7 @@ interface Collected {
   };
 }
 
-it('OpenTelemetry reads the metrics of a durable store until they are removed', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-otel-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+function startSdk() {
   const reader = new PeriodicExportingMetricReader({ exporter: new InMemoryMetricExporter(1) });
   const provider = new MeterProvider({ readers: [reader] });
   /** The data points of each metric. */
@@ -36,7 +34,14 @@ it('OpenTelemetry reads the metrics of a durable store until they are removed', 
     const all = resourceMetrics.scopeMetrics.flatMap((scope) => scope.metrics);
     return new Map(all.map(({ descriptor, dataPoints }) => [descriptor.name, { ...descriptor, dataPoints }]));
   };
+  onTestFinished(() => provider.shutdown());
+  return { provider, collect };
+}
 
+it('OpenTelemetry reads the metrics of a durable store until they are removed', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'memoir-otel-'));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const { provider, collect } = startSdk();
   await using store = await openStore({ tables, log: fileLog({ dir }) });
   const remove = metrics({ shop: store }).addTo(provider.getMeter('memoir'));
   await store.transact((tx) => tx.tasks.insert({ id: 1 }));
@@ -68,5 +73,34 @@ it('OpenTelemetry reads the metrics of a durable store until they are removed', 
   const after = await collect();
   expect(after.get('memoir.transactions')?.dataPoints).toMatchObject([{ value: 1 }]);
   expect(after.get('memoir.transaction.duration')?.dataPoints).toMatchObject([{ value: { count: 1 } }]);
-  await provider.shutdown();
+  expect(after.get('memoir.table.row.count')?.dataPoints).toMatchObject([{ value: 0 }]);
+});
+
+it('OpenTelemetry gets values that clear alerts for series that have ended', async () => {
+  const { provider, collect } = startSdk();
+  const valuesOf = async (...names: string[]) => {
+    const found = await collect();
+    return names.map((name) => found.get(`memoir.${name}`)?.dataPoints.map(({ value }) => value));
+  };
+  const events = { Joined: t.strict({}) };
+  let send = (): void => {};
+  const sent = new Promise<void>((resolve) => (send = resolve));
+  const mails = effects({ name: 'mails', events, on: { Joined: () => sent } });
+  using store = createStore({ tables, events, effects: [mails], clock: () => 5000 });
+  metrics(store).addTo(provider.getMeter('memoir'));
+  store.transact((tx) => tx.emit('Joined', {}));
+  const [view, subscription] = [store.asOf(0), store.changes().subscribe()];
+  expect(await valuesOf('pin.count', 'subscriber.count', 'effect.oldest')).toEqual([[1], [1], [5]]);
+
+  view.close();
+  subscription.unsubscribe();
+  send();
+  await store.effects.idle();
+  const begin = Date.now() / 1000;
+  const [oldest, ...others] = await valuesOf('effect.oldest', 'pin.count', 'pin.age', 'subscriber.count');
+  expect(others).toEqual([[0], [0], [0]]);
+  expect(oldest![0]).toBeGreaterThanOrEqual(begin);
+
+  using _again = store.asOf(0);
+  expect(await valuesOf('pin.count')).toEqual([[1]]);
 });
