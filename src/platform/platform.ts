@@ -36,8 +36,7 @@ export interface Reclaimer {
 
 export const platform: Platform = {
   clock: () => Date.now(),
-  // `timeOrigin` does not change with the clock (High Resolution Time, section 4).
-  steadyClock: () => performance.timeOrigin + performance.now(),
+  steadyClock: () => timeOrigin() + performance.now(),
   lineage: randomIds(),
   onError: (error) => console.error('memoir: unhandled error in a callback or in background work:', error),
   reclaimer: createReclaimer(),
@@ -47,6 +46,17 @@ export const platform: Platform = {
   wait,
   after,
 };
+
+const fakeOrigins = new WeakMap<object, number>();
+
+/** The time at which `performance.now()` was 0. It does not change with the clock (High Resolution Time, section 4). */
+function timeOrigin(): number {
+  const origin: unknown = performance.timeOrigin;
+  if (typeof origin === 'number') return origin;
+  // The fake timers of Jest 29 install a new `performance`, in which `timeOrigin` is a function that does nothing.
+  if (!fakeOrigins.has(performance)) fakeOrigins.set(performance, Date.now() - performance.now());
+  return fakeOrigins.get(performance)!;
+}
 
 /** Creates ids of 32 random hexadecimal digits. Creates 128 at once, because each call of `crypto` is expensive. */
 function randomIds(): () => string {
@@ -73,17 +83,30 @@ const HEX = new Uint16Array(Uint8Array.from(new TextEncoder().encode(PAIRS.join(
 
 async function pause(): Promise<void> {
   await new Promise<void>((resolve) => {
-    if (typeof setImmediate === 'function') return void setImmediate(resolve);
     // Browsers have no setImmediate, and throttle the timers of hidden pages to one per second, later one per minute
     // (https://developer.chrome.com/blog/timer-throttling-in-chrome-88), but not messages.
-    const { port1, port2 } = new MessageChannel();
-    const onMessage = (): void => {
-      port1.close();
+    if (typeof setImmediate !== 'function') return afterMessage(resolve);
+    const immediate = setImmediate(resolve);
+    // The fake timers of Jest and Vitest (@sinonjs/fake-timers) have a `clock`, and run only when the test advances it.
+    // A pause waits for no time, so a test that awaits a snapshot must not have to do that.
+    if (!('clock' in setImmediate)) return;
+    const clear = clearImmediate;
+    afterMessage(() => {
+      clear(immediate);
       resolve();
-    };
-    Object.assign(port1, { onmessage: onMessage });
-    port2.postMessage(undefined);
+    });
   });
+}
+
+/** Calls `act` in a later turn of the event loop, without a timer. */
+function afterMessage(act: () => void): void {
+  const { port1, port2 } = new MessageChannel();
+  const onMessage = (): void => {
+    port1.close();
+    act();
+  };
+  Object.assign(port1, { onmessage: onMessage });
+  port2.postMessage(undefined);
 }
 
 async function wait(ms: number, signal?: Abort): Promise<void> {

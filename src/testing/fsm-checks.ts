@@ -3,7 +3,7 @@ import { COMPACT } from '../fsm/read-only-store.js';
 import { MemoirError, type Tables } from '../index.js';
 import { withShiftedClock } from './shifted-clock.js';
 import { findDifference } from './difference.js';
-import { replayInOtherProcess, type OtherProcess } from './other-process.js';
+import type { OtherProcess } from './other-process.js';
 
 /** A state machine without its type parameters. */
 export type AnyFsm = Fsm<Tables, Commands<Tables>>;
@@ -161,6 +161,8 @@ export class FsmChecks {
 
   async agreesWithOtherProcess(log: CommandLog, where: OtherProcess): Promise<void> {
     const entries = this.#entries(log);
+    // Loaded only here: it uses `import.meta`, a syntax error where Jest converts modules to CommonJS.
+    const { replayInOtherProcess } = await import('./other-process.js');
     const results = await replayInOtherProcess(entries, where);
     const { answers, hashes } = this.#replay(entries);
     // The answers of the other process were serialized as JSON.

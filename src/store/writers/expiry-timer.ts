@@ -1,5 +1,6 @@
 import type { Listener } from '../../log/memory/feed.js';
 import { platform } from '../../platform/platform.js';
+import { isThenable } from '../../platform/promises.js';
 import { seededRandom } from '../../txn/seeded-random.js';
 import type { StoreParts } from '../store-parts.js';
 import type { StoreWriter } from './store-writer.js';
@@ -97,7 +98,9 @@ export class ExpiryTimer implements Listener {
       pauseMs = WRITABLE_MS;
     } else if (transactionParts.expirer.next() <= transactions.now()) {
       try {
-        await this.#writer.commit(() => transactions.expire(0, 1));
+        const committed = this.#writer.commit(() => transactions.expire(0, 1));
+        // A test that advances fake timers synchronously needs the next timer to be set at once.
+        if (isThenable(committed)) await committed;
         // The clock has jumped, or the rows cannot be deleted, which has been reported.
         if (committer.head === head) pauseMs = CHECK_MS;
       } catch (error) {

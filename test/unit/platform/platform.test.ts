@@ -30,6 +30,34 @@ describe('platform in a browser', () => {
   });
 });
 
+describe('platform under fake timers', () => {
+  afterEach(() => {
+    vi.unstubAllGlobals();
+    vi.useRealTimers();
+  });
+
+  it('lets rows expire on time if performance has no origin, as in Jest 29', () => {
+    const [start, errors] = [Date.now(), [] as unknown[]];
+    let passed = 0;
+    vi.stubGlobal('performance', { timeOrigin: () => undefined, now: () => passed });
+    const locks = table(t.strict({ id: t.string, until: t.number }), { primaryKey: 'id', expires: 'until' });
+    using store = createStore({ tables: { locks }, clock: () => start + passed, onError: (one) => errors.push(one) });
+    store.transact((tx) => {
+      tx.locks.insert({ id: 'short', until: start + 600_000 });
+      tx.locks.insert({ id: 'long', until: start + 3_000_000 });
+    });
+    passed = 660_000;
+    const { result } = store.transact((tx) => [...tx.locks.scan()].map(({ id }) => id));
+    expect([result, errors]).toEqual([['long'], []]);
+  });
+
+  it('ends a pause although nobody advances the time', async () => {
+    vi.useFakeTimers();
+    await platform.pause();
+    expect(vi.getTimerCount()).toBe(0);
+  });
+});
+
 describe('a wait with an AbortSignal', () => {
   it('removes its listener when it ends', async () => {
     const { signal } = new AbortController();

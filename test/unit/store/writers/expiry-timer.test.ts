@@ -31,6 +31,14 @@ describe('the timer', () => {
     expect([store.now().locks.size, vi.getTimerCount()]).toEqual([0, 0]);
   });
 
+  it('deletes one row after the other while a test advances the time synchronously', () => {
+    const { store, insert } = open();
+    insert('a', 1000);
+    insert('b', 5000);
+    vi.advanceTimersByTime(5000);
+    expect([store.head, store.now().locks.size]).toEqual([4, 0]);
+  });
+
   it('waits for more than 24.8 days', async () => {
     const { store, insert } = open();
     insert('a', 30 * DAY);
