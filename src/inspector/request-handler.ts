@@ -66,9 +66,13 @@ export async function handleRequest(
 
 async function answer(inspected: Inspected, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { name, search } = targetOf(request);
-  const isKnown = Object.hasOwn(ANSWERS, name);
+  if (isMountPoint(request, name)) {
+    // The page is in a folder, because its URLs are relative.
+    response.writeHead(302, { location: `./${name}/${search === '' ? '' : `?${search}`}` });
+    return void response.end();
+  }
   checkMethod(request, name === 'undo');
-  if (isKnown) {
+  if (Object.hasOwn(ANSWERS, name)) {
     const closed = new AbortController();
     response.once('close', () => closed.abort());
     const context: RequestContext = { signal: closed.signal, request };
@@ -78,14 +82,18 @@ async function answer(inspected: Inspected, request: IncomingMessage, response: 
     return sendJson(response, 200, result);
   }
   const file = await pageFile(name === '' ? 'index.html' : name);
-  if (file !== undefined) {
-    response.writeHead(200, { 'content-type': file.type, 'content-length': file.content.length });
-    return void response.end(file.content);
-  }
-  // The page is in a folder, because its URLs are relative.
-  if (request.headers.accept?.includes('text/html') !== true) throw new RequestProblem(404, `there is no ${name}`);
-  response.writeHead(302, { location: `./${name}/${search === '' ? '' : `?${search}`}` });
-  response.end();
+  if (file === undefined) throw new RequestProblem(404, `there is no ${name}`);
+  response.writeHead(200, { 'content-type': file.type, 'content-length': file.content.length });
+  response.end(file.content);
+}
+
+/**
+ * True if a browser opens the path of the mount without its last slash. The path can end in any name, also in that of
+ * an answer, but the page never asks for HTML.
+ */
+function isMountPoint({ method, headers }: IncomingMessage, name: string): boolean {
+  const isReading = method === 'GET' || method === 'HEAD';
+  return isReading && name !== '' && name !== 'index.html' && headers.accept?.includes('text/html') === true;
 }
 
 /**

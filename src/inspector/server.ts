@@ -7,7 +7,7 @@ import type { InspectorHandler } from './inspector.js';
 
 /** Options of `serveInspector`. */
 export interface ServeOptions {
-  /** The port on 127.0.0.1. Default: any free one. */
+  /** The port on 127.0.0.1. Default: any free one. Each worker of `node:cluster` needs its own. */
   readonly port?: number;
 }
 
@@ -63,7 +63,8 @@ export async function serveInspector(handler: InspectorHandler, options: ServeOp
   });
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
-    server.listen(wanted, '127.0.0.1', resolve);
+    // Otherwise, the workers of `node:cluster` would share one port, though each has its own store and token.
+    server.listen({ port: wanted, host: '127.0.0.1', exclusive: true }, resolve);
   });
   const { port } = server.address() as AddressInfo;
   cookie = `memoir-inspector-${port}`;

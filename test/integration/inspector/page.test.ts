@@ -54,6 +54,26 @@ describe('the page', () => {
     expect(page.url()).not.toContain('token');
   });
 
+  it('aligns the name of a column like its values: right for numbers', async () => {
+    const Line = t.strict({ id: t.string, price: t.union([t.number, t.null]), count: t.bigint });
+    const store = createStore({ tables: { lines: table(Line, { primaryKey: 'id' }) } });
+    store.transact((tx) => tx.lines.insert({ id: 'a', price: null, count: 1n }));
+    store.transact((tx) => tx.lines.insert({ id: 'b', price: 2.5, count: 2n }));
+    await using served = await serveInspector(inspector(store));
+    const page = await visit(served.url);
+    const alignments = () =>
+      page.evaluate<string[][]>(
+        `[...document.querySelector('table').rows].map((row) =>
+           [...row.cells].map((cell) => getComputedStyle(cell).textAlign))`,
+      );
+    expect(await alignments()).toEqual(Array.from({ length: 3 }, () => ['left', 'right', 'right']));
+    await page.getByText('Activity').click();
+    await see(page, 'Subscribers');
+    const [names, values] = await alignments();
+    expect([names, names!.includes('right')]).toEqual([values, true]);
+    await page.goto('about:blank');
+  });
+
   it('shows tables and the open row at the moment of the slider, and what has changed', async () => {
     const { page } = await open();
     const doneInPanel = (hasText: string) => page.getByRole('definition').nth(3).filter({ hasText });

@@ -1,5 +1,8 @@
+import { execFile } from 'node:child_process';
 import { Agent, createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
 
 import { openReplica } from 'memoir';
 import { inspector, serveInspector, type InspectorHandler } from 'memoir/inspector';
@@ -62,6 +65,12 @@ describe('a served inspector', () => {
     expect(await statusOf('/query?name=toString')).toBe(404);
   });
 
+  it('has a port of its own in each worker of a cluster', async () => {
+    const program = join(import.meta.dirname, '../../support/inspector-cluster.ts');
+    const { stdout } = await promisify(execFile)(process.execPath, ['--import', 'tsx', program]);
+    expect(JSON.parse(stdout)).toEqual({ ports: 2, statuses: [200] });
+  });
+
   it('refuses a port that cannot be one', async () => {
     const handler = inspector(createInspectedStore());
     await expect(serveInspector(handler, { port: 65_536 })).rejects.toMatchObject({ code: 'OptionInvalid' });
@@ -114,6 +123,14 @@ describe('a mounted inspector', () => {
     expect((await send(port, '/admin/')).text).toContain('./inspector.js');
     expect((await send(port, '/admin/inspector.js')).status).toBe(200);
     expect((await send(port, '/admin/schema')).text).toContain('"tasks"');
+  });
+
+  it.each(['activity', 'rows', 'undo'])('shows the page below a path that ends in /%s', async (name) => {
+    const port = await listen(inspector(createInspectedStore()));
+    const html = { headers: { accept: 'text/html' } };
+    expect((await send(port, `/admin/${name}?a=1`, html)).headers['location']).toBe(`./${name}/?a=1`);
+    expect((await send(port, `/admin/${name}/`, html)).text).toContain('./inspector.js');
+    expect((await send(port, `/admin/${name}/activity`)).headers['content-type']).toBe('application/json');
   });
 
   it('leaves a request that the program has answered', async () => {

@@ -136,7 +136,9 @@ function list(
     typeof value === 'number'
       ? h('td', { className: 'number' }, formatNumber(value))
       : h('td', {}, ...(typeof value === 'string' ? textNodes(value) : [value]));
-  const head = h('tr', {}, ...columns.map((name) => h('th', { scope: 'col' }, name)));
+  const heading = (name: string, i: number): HTMLElement =>
+    h('th', { scope: 'col', className: rows.some((row) => typeof row[i] === 'number') ? 'number' : '' }, name);
+  const head = h('tr', {}, ...columns.map(heading));
   return [
     h('h2', {}, title),
     h('table', {}, h('thead', {}, head), h('tbody', {}, ...rows.map((row) => h('tr', {}, ...row.map(cell))))),

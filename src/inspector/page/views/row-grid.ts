@@ -24,6 +24,8 @@ export class RowGrid {
   readonly #options: RowGridOptions;
   /** All that have been seen, so that they stay where they are when the time changes. */
   #columns: readonly string[];
+  /** By column: whether all values so far, except null, are numbers. Such a column is aligned right. */
+  readonly #isNumeric = new Map<string, boolean>();
 
   constructor(options: RowGridOptions) {
     this.#options = options;
@@ -32,7 +34,11 @@ export class RowGrid {
   }
 
   show(rows: readonly ShownRow[], { order, open, empty }: GridState): void {
-    for (const { fields } of rows) this.#columns = withColumns(this.#columns, fields);
+    for (const { fields } of rows) {
+      this.#columns = withColumns(this.#columns, fields);
+      for (const [name, value] of fields)
+        if (value !== null) this.#isNumeric.set(name, isNumber(value) && this.#isNumeric.get(name) !== false);
+    }
     const columns = this.#columns.slice(0, COLUMNS_MAX);
     const rest = this.#columns.length - columns.length;
     const focused = (document.activeElement as HTMLElement | null)?.dataset['key'];
@@ -51,6 +57,7 @@ export class RowGrid {
     const label = [...textNodes(name), ...(isSorted ? [order.reverse ? ' ↓' : ' ↑'] : [])];
     const isKey = keyFields.includes(name);
     const cell = h('th', { scope: 'col', className: isKey ? 'key' : '' });
+    cell.classList.toggle('number', this.#isNumeric.get(name) === true);
     if (isSorted) cell.ariaSort = order.reverse ? 'descending' : 'ascending';
     if (sort === undefined) cell.append(...label);
     else {
@@ -67,7 +74,7 @@ export class RowGrid {
     const row = h('tr', { className: changed === 'new' ? 'new' : changed === undefined ? '' : 'changed' });
     for (const name of columns) {
       const value = values.get(name);
-      const cell = h('td', { className: typeof value === 'number' ? 'number' : '' });
+      const cell = h('td', { className: this.#isNumeric.get(name) === true ? 'number' : '' });
       if (value !== undefined) cell.append(valueNode(value));
       if (Array.isArray(changed) && changed.includes(name)) cell.classList.add('changed');
       row.append(cell);
@@ -85,6 +92,11 @@ export class RowGrid {
     };
     return row;
   }
+}
+
+function isNumber(value: NonNullable<Shown>): boolean {
+  if (typeof value !== 'object') return typeof value === 'number';
+  return 'special' in value && /^(-?\d+n?|NaN|-?Infinity)$/.test(value.special);
 }
 
 /** Adds the fields of a row that are new, each behind the one before it in the row. */
