@@ -1,11 +1,13 @@
 // Installs memoir in an empty folder, once from its tarball and once from git, and uses it as its users do: in plain
 // Node, by import and require(), and under the type checker, libraries' types included. From git it takes the
-// last commit.
+// last commit. The tarball is also used with Jest, esbuild, Bun, Deno and Fastify.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+
+import { checkTools } from './smoke-tools.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -83,8 +85,15 @@ const CHECKERS = {
 
 let folder;
 const write = (name, text) => writeFileSync(join(folder, name), text);
-const run = (command, args, cwd = folder) =>
-  execFileSync(command, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).trim();
+const run = (command, args, cwd = folder) => {
+  // Bun and Deno keep their caches in the folder, and do not call their makers.
+  const caches = { DENO_DIR: join(folder, 'deno-cache'), BUN_RUNTIME_TRANSPILER_CACHE_PATH: '0' };
+  const env = { ...process.env, ...caches, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1', NO_COLOR: '1' };
+  return execFileSync(command, args, { cwd, env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).trim();
+};
+const expectOutput = (actual, expected) => {
+  if (actual !== expected) throw new Error(`it printed\n${actual}\ninstead of\n${expected}`);
+};
 let failures = 0;
 const check = (name, body) => {
   const begin = performance.now();
@@ -104,7 +113,9 @@ const pack = () =>
 const SOURCES = { 'its tarball': pack, git: () => `git+${pathToFileURL(root).href.replace(/\/$/, '')}` };
 
 for (const [source, locate] of Object.entries(SOURCES)) {
-  folder = mkdtempSync(join(tmpdir(), 'memoir-smoke-'));
+  const elsewhere = mkdtempSync(join(tmpdir(), 'memoir-smoke-'));
+  folder = join(elsewhere, 'project');
+  mkdirSync(folder);
   try {
     check(`installs from ${source}, for production`, () => {
       write('package.json', '{"private":true,"type":"module"}');
@@ -119,7 +130,7 @@ for (const [source, locate] of Object.entries(SOURCES)) {
     check('its inspector serves the whole page', () => {
       write('inspector.mjs', INSPECTOR);
       const served = run(process.execPath, ['inspector.mjs']);
-      if (served !== './inspector.svg 200\n./inspector.js 200\n./inspector.css 200') throw new Error(served);
+      expectOutput(served, './inspector.svg 200\n./inspector.js 200\n./inspector.css 200');
     });
     check('its command imports and prints rows', () => {
       write('definitions.mjs', DEFINITIONS);
@@ -127,7 +138,7 @@ for (const [source, locate] of Object.entries(SOURCES)) {
       const command = join(folder, 'node_modules/.bin/memoir');
       run(command, ['import', 'data', 'tasks', 'tasks.csv', '--definitions', 'definitions.mjs', '--create']);
       const rows = run(command, ['rows', 'data', 'tasks', '--json']);
-      if (rows !== '{"id":"t1","done":true}') throw new Error(`it printed ${rows}`);
+      expectOutput(rows, '{"id":"t1","done":true}');
     });
     for (const [where, options] of Object.entries(CHECKERS)) {
       check(`its types check ${where}`, () => {
@@ -139,8 +150,9 @@ for (const [source, locate] of Object.entries(SOURCES)) {
     check("the README's program runs", () => {
       if (!run(process.execPath, ['readme.js']).includes('urgent at 1: ')) throw new Error('it printed something else');
     });
+    if (locate === pack) checkTools({ folder, elsewhere, check, write, run, expectOutput });
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(elsewhere, { recursive: true, force: true });
   }
 }
 process.exitCode = failures === 0 ? 0 : 1;

@@ -1,9 +1,7 @@
-import { readFile } from 'node:fs/promises';
+import { Buffer } from 'node:buffer';
 
+import { messageOf } from '../index.js';
 import { RequestProblem } from './request-parameters.js';
-
-// The build writes the page here. The path is the same from the sources in `src` as from `dist`.
-const FOLDER = new URL('../../dist/inspector/page/', import.meta.url);
 
 /** The files of the page, by the last part of their URL, with their types. */
 const TYPES: ReadonlyMap<string, string> = new Map([
@@ -22,12 +20,9 @@ export interface PageFile {
 export async function pageFile(name: string): Promise<PageFile | undefined> {
   const type = TYPES.get(name);
   if (type === undefined) return undefined;
-  try {
-    return { type, content: await readFile(new URL(name, FOLDER)) };
-  } catch {
-    throw new RequestProblem(
-      500,
-      `${new URL(name, FOLDER).pathname} is missing: in a checkout, run "npm run build"; do not bundle memoir`,
-    );
-  }
+  // A module, not files, so that a bundler takes the page along.
+  const { contents } = await import('#inspector-page').catch((error: unknown) => {
+    throw new RequestProblem(500, `cannot load the page: ${messageOf(error)}. In a checkout, run "npm run build"`);
+  });
+  return { type, content: Buffer.from(contents[name]!) };
 }

@@ -1,0 +1,157 @@
+// The part of the smoke test that uses memoir with its users' tools, set up as the docs say. The tools are installed
+// into the folder of the test, so that `npm ci` in this repository need not download them.
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const TOOLS = [
+  'jest@30.5.2',
+  'jest29@npm:jest@29.7.0',
+  '@babel/preset-env@7.29.20',
+  'esbuild@0.28.2',
+  'bun@1.5.0',
+  'deno@2.9.6',
+  'fastify@5.12.10',
+];
+
+/** The first block of code in a language that follows a text in a page of the docs. */
+function blockIn(page, after, language) {
+  const text = readFileSync(new URL(`../docs/${page}`, import.meta.url), 'utf8');
+  return new RegExp(`${after}.*?^\`\`\`${language}\n(.*?)^\`\`\`$`, 'ms').exec(text)[1];
+}
+
+// Each run adds a row to the same folder, and prints all of them. Without top-level await, which CommonJS lacks.
+const DURABLE = `import * as t from 'io-ts';
+import { date, openStore, table } from 'memoir';
+import { fileLog } from 'memoir/log/file';
+
+const runs = table(t.strict({ id: t.Int, at: date }), { primaryKey: 'id' });
+openStore({ tables: { runs }, log: fileLog({ dir: 'runs' }) }).then(async (store) => {
+  await store.transact((tx) => tx.runs.insert({ id: store.head + 1, at: new Date(tx.at) }));
+  console.log([...store.now().runs.scan()].map(({ id }) => id).join());
+  await store.close();
+});
+`;
+const FAKE_TIMERS = `import { mkdtempSync } from 'node:fs';
+import { expect, jest, test } from '@jest/globals';
+import * as t from 'io-ts';
+import { createStore, date, openStore, table } from 'memoir';
+import { inspector } from 'memoir/inspector';
+import { fileLog } from 'memoir/log/file';
+import { specificationOf } from 'memoir/testing';
+
+const tables = { locks: table(t.strict({ id: t.Int, until: date }), { primaryKey: 'id', expires: 'until' }) };
+const insert = (tx, id, minutes) => tx.locks.insert({ id, until: new Date(tx.at + minutes * 60_000) });
+const idsIn = (store) => [...store.now().locks.scan()].map(({ id }) => id);
+
+test('rows expire one after the other', () => {
+  jest.useFakeTimers({ now: new Date('2040-01-01') });
+  const onError = jest.fn();
+  const store = createStore({ tables, onError });
+  store.transact((tx) => [insert(tx, 1, 10), insert(tx, 2, 500)]);
+  jest.advanceTimersByTime(11 * 60_000);
+  expect(idsIn(store)).toEqual([2]);
+  jest.advanceTimersByTime(489 * 60_000);
+  expect([idsIn(store), onError.mock.calls]).toEqual([[], []]);
+});
+
+test('files and large snapshots do not wait for fake timers', async () => {
+  jest.useFakeTimers();
+  const dir = mkdtempSync('jest-data-');
+  const first = await openStore({ tables, log: fileLog({ dir }) });
+  await first.transact((tx) => Array.from({ length: 10_000 }, (_, id) => insert(tx, id, 10)));
+  await first.close();
+  const second = await openStore({ tables, log: fileLog({ dir }) });
+  await second.snapshot().toBytes();
+  expect(second.now().locks.size).toBe(10_000);
+  await second.close();
+}, 60_000);
+
+test('the other entries load', () => {
+  expect([typeof inspector, typeof specificationOf]).toEqual(['function', 'function']);
+});
+`;
+const FASTIFY = `import fastify from 'fastify';
+import * as t from 'io-ts';
+import { createStore, table } from 'memoir';
+import { inspector } from 'memoir/inspector';
+
+const page = inspector(createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } }));
+const isAdmin = async () => {};
+const app = fastify();
+${blockIn('inspector.md', 'Fastify', 'js')}
+const address = await app.listen({ host: '127.0.0.1', port: 0 });
+const entered = await fetch(address + '/admin/store', { headers: { accept: 'text/html' } });
+const schema = await fetch(new URL('./schema', entered.url));
+console.log(entered.status, new URL(entered.url).pathname, schema.status);
+await app.close();
+`;
+
+/** @param project the folder in which memoir is installed, with `readme.ts` and `inspector.mjs` */
+export function checkTools(project) {
+  const { folder, check, write, run, expectOutput } = project;
+  const node = process.execPath;
+  // The binaries are in packages for each platform. Install scripts would only copy them.
+  check('the tools install', () =>
+    run('npm', ['install', '--silent', '--ignore-scripts', '--no-audit', '--no-fund', ...TOOLS]),
+  );
+  checkJest(project);
+
+  write('main.js', DURABLE);
+  const ids = [];
+  const expectNextRun = (command, args) => {
+    ids.push(ids.length + 1);
+    expectOutput(run(command, args), ids.join());
+  };
+  for (const [format, extension] of Object.entries({ esm: 'mjs', cjs: 'cjs' })) {
+    check(`a log in files works in a bundle of the format ${format}`, () =>
+      expectNextRun(node, [bundle(project, 'main.js', format, extension)]),
+    );
+  }
+  check('the inspector serves the whole page from a bundle', () =>
+    expectOutput(run(node, [bundle(project, 'inspector.mjs', 'esm', 'mjs')]), run(node, ['inspector.mjs'])),
+  );
+
+  const bunFolder = join(folder, 'node_modules/@oven');
+  const permissions = blockIn('tools.md', '## Bun and Deno', 'sh').match(/--allow-\w+/g);
+  const runtimes = {
+    Bun: () => [join(bunFolder, readdirSync(bunFolder).sort()[0], 'bin/bun'), '--no-install'],
+    Deno: () => [node, 'node_modules/deno/bin.cjs', 'run', '--cached-only', ...permissions],
+  };
+  for (const [name, locate] of Object.entries(runtimes)) {
+    check(`${name} runs the README's program, and a log in files`, () => {
+      const [command, ...args] = locate();
+      const plain = (text) => text.replaceAll(/['" ]/g, '');
+      expectOutput(plain(run(command, [...args, 'readme.ts'])), plain(run(node, ['readme.js'])));
+      expectNextRun(command, [...args, 'main.js']);
+    });
+  }
+  check('Node opens the folder that all of them wrote', () => expectNextRun(node, ['main.js']));
+
+  check('Fastify mounts the inspector', () => {
+    write('fastify.mjs', FASTIFY);
+    expectOutput(run(node, ['fastify.mjs']), '200 /admin/store/ 200');
+  });
+}
+
+function checkJest({ folder, check, write, run }) {
+  write('docs.test.js', blockIn('tools.md', '## Fake timers', 'js'));
+  write('timers.test.js', FAKE_TIMERS);
+  const jest = (name, ...flags) => {
+    const options = ['--runInBand', '--no-watchman', '--cacheDirectory', join(folder, 'jest-cache')];
+    run(process.execPath, [...flags, `node_modules/${name}/bin/jest.js`, ...options]);
+  };
+  const versions = { 29: 'jest29', 30: 'jest' };
+  for (const [version, name] of Object.entries(versions))
+    check(`Jest ${version} loads it as an ES module`, () => jest(name, '--experimental-vm-modules'));
+  write('jest.config.json', blockIn('tools.md', '## Jest', 'json'));
+  for (const [version, name] of Object.entries(versions))
+    check(`Jest ${version} loads it through Babel`, () => jest(name));
+}
+
+/** Returns the path of the bundle, which is outside the project, so that it cannot find any package. */
+function bundle({ elsewhere, run }, entry, format, extension) {
+  const outfile = join(elsewhere, `bundle.${extension}`);
+  const options = ['--bundle', '--platform=node', `--format=${format}`, `--outfile=${outfile}`, '--log-level=error'];
+  run(process.execPath, ['node_modules/esbuild/bin/esbuild', entry, ...options]);
+  return outfile;
+}

@@ -1,0 +1,2 @@
+/** The text of each file of the page, by its name. `scripts/build-page.mjs` writes this module. */
+export declare const contents: Readonly<Record<string, string>>;
