@@ -38,6 +38,7 @@ const slow = [
   'projected-store-rows',
   'rebuild',
   'rollback-log',
+  'round-trip.property',
   'running-program',
   'settles-within',
   'shared-store',

@@ -2,13 +2,14 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { openStore } from 'memoir';
+import { openControlSocket } from 'memoir/control';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
 import { memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
 import { modulePath as limitedModule } from './support/limited-store.js';
 import { modulePath } from './support/task-store.js';
-import { modulePath as treeModule } from './support/tree-store.js';
+import { modulePath as treeModule, tables as treeTables } from './support/tree-store.js';
 import { modulePath as upgradedModule, tables, upgrades } from './support/upgraded-store.js';
 
 const HEADER = 'id,queue,priority,done,due,note\n';
@@ -70,6 +71,50 @@ describe('memoir import', () => {
     const args = ['import', data, 'parts', file, '--definitions', treeModule, '--empty', 'absent'];
     expect(await memoir(...args, '--create')).toEqual({ code: 0, out: 'parts: 3001 new\n', err: '' });
     expect((await memoir(...args)).out).toBe('parts: 0 new, 3001 already there\n');
+  });
+
+  /** A file of the staff of one firm, with the boss of each. */
+  function staffOf(bosses: readonly (readonly [id: number, boss: number | ''])[]) {
+    const dir = scratch();
+    const [file, data] = [join(dir, 'staff.csv'), join(dir, 'data')];
+    writeFileSync(file, `firm,id,boss\n${bosses.map((pair) => `a,${pair.join()}\n`).join('')}`);
+    return { data, args: ['import', data, 'staff', file, '--definitions', treeModule, '--create'] };
+  }
+
+  it('writes each row after the one that it refers to, in batches of the usual size', async () => {
+    const { data, args } = staffOf(Array.from({ length: 20_000 }, (_, i) => [i, i === 19_999 ? '' : i + 1]));
+    expect(await memoir(...args)).toEqual({ code: 0, out: 'staff: 20000 new\n', err: '' });
+    expect((await memoir('info', data)).out).toContain('1 to 20\n');
+  });
+
+  it.each([false, true])('writes rows that refer to each other in a cycle (program runs: %s)', async (isRunning) => {
+    const ring = Array.from({ length: 1500 }, (_, i) => [i, (i + 1) % 1500] as const);
+    const { data, args } = staffOf([[-1, 7], ...ring, [-2, -2], [-3, '']]);
+    await using store = isRunning ? await openStore({ tables: treeTables, log: fileLog({ dir: data }) }) : undefined;
+    await using _control = store && (await openControlSocket(store, { dir: data }));
+    expect(await memoir(...args)).toEqual({ code: 0, out: 'staff: 1503 new\n', err: '' });
+    expect((await memoir(...args)).out).toBe('staff: 0 new, 1503 already there\n');
+  });
+
+  it('refuses the rows that lead to a missing one, and no others', async () => {
+    const { args } = staffOf([
+      [1, 2],
+      [2, 9],
+      [3, 4],
+      [4, 3],
+    ]);
+    const { out } = await memoir(...args, '--skip-refused');
+    expect(out).toMatch(/^line 2: .*does not exist.*\nline 3: .*does not exist.*\nstaff: 2 new\n$/);
+  });
+
+  it('lets the last line of a key replace the others, also in a cycle', async () => {
+    const { data, args } = staffOf([
+      [1, 2],
+      [2, 1],
+      [1, ''],
+    ]);
+    expect((await memoir(...args, '--on-conflict', 'replace')).out).toBe('staff: 2 new, 1 replaced\n');
+    expect(valuesIn(await memoir('rows', data, 'staff', '--json'))).toMatchObject([{ boss: null }, { boss: 1 }]);
   });
 
   it('adheres to the limits of the store that the module exports', async () => {

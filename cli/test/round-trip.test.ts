@@ -23,6 +23,8 @@ const HURTFUL = [
   '@a',
   '\t',
   '\r\n',
+  'a\nb',
+  'a\rb',
   '\\N',
   "'\\N",
   'null',

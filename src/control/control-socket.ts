@@ -31,7 +31,10 @@ export interface ControlSocket extends AsyncDisposable {
 
 type Transact = (body: (tx: unknown) => void, options: object) => unknown;
 
+const DEFER_REFERENCES = Symbol.for('memoir.deferReferences');
+
 interface TableWriter {
+  [DEFER_REFERENCES](): void;
   get(key: unknown): unknown;
   insert(row: unknown): unknown;
   put(row: unknown): unknown;
@@ -177,6 +180,8 @@ async function perform(store: ControlledStore | ControlledSyncStore, request: Co
         const table = (tx as Readonly<Record<string, Partial<TableWriter> | undefined>>)[request.table];
         if (typeof table?.insert !== 'function')
           throw new MemoirError('OptionInvalid', `the program has no table ${request.table} to write to`);
+        // The rows may refer to each other in a cycle.
+        table[DEFER_REFERENCES]?.();
         for (const row of request.rows) writeRow(table as TableWriter, row, request);
       };
       return answerOf(await (store.transact as unknown as Transact).call(store, body, { meta: request.meta }));

@@ -1,16 +1,10 @@
 import { Command, Option } from 'commander';
-import { stringify } from 'csv-stringify/sync';
 
 import { definitionsOption } from '../options/command-options.js';
-import { columnsOf, type Column } from '../csv/columns.js';
-import { mark } from '../csv/formulas.js';
 import { examples } from '../options/examples.js';
-import { JsonValues } from '../output/json-values.js';
-import type { Row, TableSchema } from '../data/schema.js';
 import { Source } from '../data/source.js';
-import { LineWriter, type Terminal } from '../output/terminal.js';
-
-type Format = 'csv' | 'ndjson' | 'json';
+import { writeTable, type Format } from '../output/table-file.js';
+import type { Terminal } from '../output/terminal.js';
 
 interface Options {
   readonly format: Format;
@@ -18,9 +12,6 @@ interface Options {
   readonly bom?: boolean;
   readonly definitions?: string;
 }
-
-/** Rows per call of the CSV library. */
-const ROWS_AT_ONCE = 500;
 
 export function exportCommand(terminal: Terminal): Command {
   return new Command('export')
@@ -47,51 +38,6 @@ export function exportCommand(terminal: Terminal): Command {
       const table = source.table(name);
       const offset = at === undefined ? undefined : await source.offsetAt(at);
       if (bom) await terminal.write('\ufeff');
-      await source.rows(name, offset, (rows) =>
-        format === 'csv' ? writeCsv(terminal, table, rows) : writeJson(terminal, table, rows, format),
-      );
+      await source.rows(name, offset, (rows) => writeTable(terminal, table, rows, format));
     });
-}
-
-async function writeCsv(terminal: Terminal, table: TableSchema, rows: Iterable<Row>): Promise<void> {
-  const columns = columnsOf(table);
-  let lines: string[][] = [columns.map(({ name }) => mark(name))];
-  for (const row of rows) {
-    lines.push(cellsOf(columns, row));
-    if (lines.length < ROWS_AT_ONCE) continue;
-    await terminal.write(csvOf(lines));
-    lines = [];
-  }
-  await terminal.write(csvOf(lines));
-}
-
-function cellsOf(columns: readonly Column[], row: Row): string[] {
-  return columns.map((column) => column.write(row[column.name]));
-}
-
-/** Lines end as in RFC 4180. Spaces at the ends of a cell are kept by quotes. */
-function csvOf(lines: readonly (readonly string[])[]): string {
-  return stringify([...lines], { record_delimiter: 'windows', quoted_match: /^\s|\s$/ });
-}
-
-async function writeJson(
-  terminal: Terminal,
-  table: TableSchema,
-  rows: Iterable<Row>,
-  format: 'ndjson' | 'json',
-): Promise<void> {
-  const values = new JsonValues(table.row);
-  const lines = new LineWriter(terminal);
-  if (format === 'ndjson') for (const row of rows) await lines.line(JSON.stringify(values.toJson(row)));
-  else {
-    let previous: string | undefined;
-    await lines.line('[');
-    for (const row of rows) {
-      if (previous !== undefined) await lines.line(`${previous},`);
-      previous = JSON.stringify(values.toJson(row));
-    }
-    if (previous !== undefined) await lines.line(previous);
-    await lines.line(']');
-  }
-  await lines.end();
 }

@@ -9,12 +9,13 @@ import { loadDefinitions, type Definitions, type Library } from '../data/definit
 import { examples } from '../options/examples.js';
 import { EXIT, Failure } from '../failure.js';
 import { inspectFolder } from '../data/folder.js';
+import { planImport, type Refusal } from '../import/import-plan.js';
 import { printReport } from '../import/import-report.js';
 import { openTarget } from '../import/import-target.js';
 import { openInput, type InputFile } from '../import/input-file.js';
 import type { GivenRow } from '../import/input-rows.js';
 import { addReadingOptions, rowsOf, type ReadingOptions } from '../import/reading-options.js';
-import { RowWriter, type OnConflict, type Refusal } from '../import/row-writer.js';
+import { writeInBatches, type OnConflict } from '../import/row-writer.js';
 import { parseSchema, type TableSchema } from '../data/schema.js';
 import type { Terminal } from '../output/terminal.js';
 
@@ -79,38 +80,24 @@ async function importFile(
   const hasLog = await checkFolder(dir, options.create === true);
   const file = await openInput(path, options.encoding, terminal.input);
   const { rows, refusals } = await readRows(terminal, file, table, options);
-  const writer = new RowWriter(table, options.onConflict, rows);
-  const { dryRun = false, skipRefused = false, json = false } = options;
+  const { dryRun = false, skipRefused = false, json = false, onConflict } = options;
   const about = { table: name, rows: rows.length + refusals.length, dryRun };
   if (dryRun) {
-    const checked = writer.check(await copyInMemory(program, dir, hasLog));
-    return printReport(terminal, { ...about, ...checked, refusals: [...refusals, ...checked.refusals] }, json);
+    const plan = planImport(await copyInMemory(program, dir, hasLog), table, rows, onConflict);
+    return printReport(terminal, { ...about, counts: plan.counts, refusals: [...refusals, ...plan.refusals] }, json);
   }
-  const target = await openTarget({
-    library,
-    definitions: toWrite,
-    dir,
-    writer,
-    table: name,
-    onConflict: options.onConflict,
-  });
+  const target = await openTarget({ library, definitions: toWrite, dir, table, onConflict });
   try {
-    const checked = writer.check(target.checked ?? (await copyInMemory(program, dir, hasLog)));
-    const refused = [...refusals, ...checked.refusals];
+    const plan = planImport(target.checked ?? (await copyInMemory(program, dir, hasLog)), table, rows, onConflict);
+    const refused = [...refusals, ...plan.refusals];
     const isRefused = refused.length > 0 && !skipRefused;
     if (!isRefused) {
-      const lines = new Set(refused.map(({ line }) => line));
       const meta = { actor: 'memoir import', file: basename(path) };
       const progress = (done: number): void =>
-        terminal.progress(`importing ${file.name}: ${done} of ${rows.length} rows`);
-      const commit = async (some: readonly GivenRow[]): Promise<unknown> =>
-        target.write(
-          some.filter(({ line }) => !lines.has(line)),
-          meta,
-        );
-      await writer.write(commit, terminal.signal, progress);
+        terminal.progress(`importing ${file.name}: ${done} of ${plan.rows.length} rows`);
+      await writeInBatches(plan.rows, (some) => target.write(some, meta), terminal.signal, progress);
     }
-    const counts = isRefused ? undefined : checked.counts;
+    const counts = isRefused ? undefined : plan.counts;
     await printReport(terminal, { ...about, counts, refusals: refused }, json);
   } finally {
     await target.close();

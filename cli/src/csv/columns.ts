@@ -1,4 +1,5 @@
-import { JsonValues, ValueProblem } from '../output/json-values.js';
+import { parseJson } from '../output/exact-numbers.js';
+import { JsonValues, toNumber, ValueProblem, type Reading } from '../output/json-values.js';
 import { fieldsOf, type FieldShape, type Shape, type TableSchema } from '../data/schema.js';
 import { readDate, type DateStyle } from './dates.js';
 import { mark, NULL, unmark } from './formulas.js';
@@ -27,6 +28,7 @@ export class Column {
   readonly kind: Kind;
   /** What an empty cell can mean here. */
   readonly empties: readonly Empty[];
+  readonly #isKey: boolean;
   readonly #values: Pick<JsonValues, 'toJson' | 'fromJson'>;
 
   constructor(field: FieldShape, isKey: boolean, values: JsonValues) {
@@ -35,9 +37,10 @@ export class Column {
     const others = branches.filter(({ kind }) => kind !== 'null');
     this.name = field.name;
     this.kind = others.length === 1 ? kindOf(others[0]!) : 'json';
+    this.#isKey = isKey;
     this.#values = values.of(field.shape);
     this.empties = [
-      ...(field.optional ? (['absent'] as const) : []),
+      ...(field.optional && !isKey ? (['absent'] as const) : []),
       ...(others.length < branches.length ? (['null'] as const) : []),
       ...(canBeEmptyText(others) && !isKey ? (['text'] as const) : []),
     ];
@@ -50,13 +53,14 @@ export class Column {
 
   write(value: unknown): string {
     if (value === undefined) return '';
-    if (value === null && this.kind !== 'json') return this.empties.length === 1 ? '' : NULL;
+    // A key is never empty, because a line without any text is no row.
+    if (value === null && this.kind !== 'json') return this.#isEmptyOnly('null') && !this.#isKey ? '' : NULL;
     const json = this.#values.toJson(value);
     if (this.kind === 'json') return mark(JSON.stringify(json));
     if (typeof value === 'number') return Object.is(value, -0) ? '-0' : String(value);
     if (typeof value === 'bigint' || typeof value === 'boolean') return String(value);
     const text = String(json);
-    return text === '' && this.empties.length !== 1 ? "'" : mark(text);
+    return text === '' && !this.#isEmptyOnly('text') ? "'" : mark(text);
   }
 
   /** @throws `ValueProblem` */
@@ -67,7 +71,7 @@ export class Column {
       case 'text':
         return unmark(cell);
       case 'number':
-        return Number(readNumber(cell, style));
+        return toNumber(readNumber(cell, style), style.round === true);
       case 'bigint':
         return this.#readBigint(readNumber(cell, style));
       case 'boolean':
@@ -77,8 +81,12 @@ export class Column {
       case 'bytes':
         return this.#values.fromJson(unmark(cell));
       default:
-        return this.#values.fromJson(parseJson(unmark(cell)));
+        return this.#values.fromJson(readJson(unmark(cell)));
     }
+  }
+
+  #isEmptyOnly(meaning: Empty): boolean {
+    return this.empties.length === 1 && this.empties[0] === meaning;
   }
 
   #readEmpty(chosen: CellStyle['empty']): unknown {
@@ -111,21 +119,31 @@ function kindOf(shape: Shape): Kind {
 
 function readBoolean(cell: string): boolean {
   const text = cell.trim().toLowerCase();
-  if (['true', 'yes', '1'].includes(text)) return true;
-  if (['false', 'no', '0'].includes(text)) return false;
+  if (['true', 't', 'yes', '1'].includes(text)) return true;
+  if (['false', 'f', 'no', '0'].includes(text)) return false;
   throw new ValueProblem(`is ${JSON.stringify(cell)}: write true or false`);
 }
 
-function parseJson(cell: string): unknown {
+function readJson(cell: string): unknown {
   try {
-    return JSON.parse(cell);
+    return parseJson(cell);
   } catch {
     throw new ValueProblem(`is ${JSON.stringify(cell)}: write a value of this type as JSON, such as ["a", "b"]`);
   }
 }
 
+/** Reads the dates and numbers that JSON has as text like those of cells. */
+export function readingOf(style: DateStyle & Omit<NumberStyle, 'separator'>): Reading {
+  const numberStyle = { decimal: style.decimal, separator: '' };
+  return {
+    readDate: (text) => readDate(text, style),
+    readNumber: (text) => readNumber(text, numberStyle),
+    round: style.round === true,
+  };
+}
+
 /** The columns of a table, in the order of its fields. */
-export function columnsOf({ row, primaryKey }: TableSchema): readonly Column[] {
-  const values = new JsonValues(row);
+export function columnsOf({ row, primaryKey }: TableSchema, reading?: Reading): readonly Column[] {
+  const values = new JsonValues(row, reading);
   return fieldsOf(row).map((field) => new Column(field, primaryKey.includes(field.name), values));
 }

@@ -5,42 +5,83 @@ export interface DateStyle {
   readonly dates?: 'dmy' | 'mdy' | undefined;
   /** The time zone of times that do not name theirs: UTC, an offset, or a name such as Europe/Berlin. */
   readonly zone?: string | undefined;
+  /** Whether times and numbers may lose digits that cannot be stored. */
+  readonly round?: boolean | undefined;
 }
 
-const TIME = String.raw`(?:[T ,]+(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d{1,3}))?)?)?\s*(Z|[+-]\d\d:?\d\d)?`;
-const YEAR_FIRST = new RegExp(String.raw`^(\d{4})([-/.])(\d{1,2})\2(\d{1,2})${TIME}$`, 'i');
-const YEAR_LAST = new RegExp(String.raw`^(\d{1,2})([-/.])(\d{1,2})\2(\d{4})${TIME}$`, 'i');
+// PostgreSQL leaves out the minutes of an offset if they are 0, and adds seconds for old local times ("Date/Time
+// Output" in its manual). An offset without minutes needs a time before it, or 2026-03-01-05 would have one.
+const OFFSET = String.raw`[+-](?:[01]\d|2[0-3])(?::?[0-5]\d(?::[0-5]\d)?|(?<=:\d\d[^+-]*[+-]\d\d))`;
+const CLOCK = String.raw`(?<hour>\d{1,2}):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?`;
+const TIME = String.raw`(?:[T ,]+${CLOCK}(?:\s?(?<half>[AP])M)?)?\s?(?<zone>Z|UTC|GMT|(?:UTC|GMT)?${OFFSET})?`;
+const WEEKDAY = String.raw`(?:(?:mon|tues?|wed(?:nes)?|thu(?:rs)?|fri|sat(?:ur)?|sun)(?:day)?,? )?`;
+const DAY = String.raw`(?<day>\d{1,2})(?:st|nd|rd|th|\.)?`;
+const MONTH_NAME = String.raw`(?<name>[a-z]{3,9})\.?`;
+const FORMS = [
+  String.raw`(?<year>\d{4})(?<mark>[-/.])(?<month>\d{1,2})\k<mark>(?<day>\d{1,2})`,
+  String.raw`(?<one>\d{1,2})(?<mark>[-/.])(?<two>\d{1,2})\k<mark>(?<year>\d{4})`,
+  String.raw`${WEEKDAY}${DAY}[ -]${MONTH_NAME}(?:,? |-)(?<year>\d{4})`,
+  String.raw`${WEEKDAY}${MONTH_NAME} ${DAY},? (?<year>\d{4})`,
+].map((date) => new RegExp(`^${date}${TIME}$`, 'i'));
+const MONTHS = 'january february march april may june july august september october november december'.split(' ');
 
-/** Reads a date as people and spreadsheets write it. @throws `ValueProblem` */
+type Parts = Readonly<Record<string, string | undefined>>;
+
+/** Reads a date as people, spreadsheets and databases write it. @throws `ValueProblem` */
 export function readDate(given: string, style: DateStyle): Date {
   const text = given.trim();
   const shown = JSON.stringify(given);
-  const first = YEAR_FIRST.exec(text);
-  const last = YEAR_LAST.exec(text);
-  if (first === null && last === null) {
-    if (/^\d{1,2}([-/.])\d{1,2}\1\d\d\b/.test(text))
+  const parts = partsOf(text);
+  if (parts === undefined) {
+    if (/^\d{1,2}([-/. ])(?:\d{1,2}|[a-z]{3,9})\1\d\d\b/i.test(text))
       throw new ValueProblem(`is ${shown}: write the year with four digits`);
     if (/^\d{5}([.,]\d+)?$/.test(text))
       throw new ValueProblem(`is ${shown}, a spreadsheet's number of a day: format the column as a date`);
     return readInstant(text);
   }
-  const [, one, mark, two, three, hour = '0', minute = '0', second = '0', fraction = '', ownZone] = (first ?? last)!;
-  const [year, month, day] =
-    first === null ? [three, ...monthAndDay(one!, two!, mark!, shown, style)] : [one, two, three];
-  const wall = new Date(0);
-  // `Date.UTC` would take the year 1 for 1901.
-  wall.setUTCFullYear(Number(year), Number(month) - 1, Number(day));
-  wall.setUTCHours(Number(hour), Number(minute), Number(second));
-  const exists =
-    wall.getUTCMonth() === Number(month) - 1 &&
-    wall.getUTCDate() === Number(day) &&
-    wall.getUTCHours() === Number(hour) &&
-    wall.getUTCMinutes() === Number(minute);
-  if (!exists) throw new ValueProblem(`is ${shown}, which no calendar has`);
-  const zone = ownZone ?? style.zone;
+  const wall = wallTimeOf(parts, shown, style);
+  const { fraction = '', zone = style.zone } = parts;
   if (zone === undefined)
     throw new ValueProblem(`is ${shown}, without a time zone: say --zone UTC, or the zone of the file`);
-  return new Date(instantAt(wall.getTime(), zone, shown) + Number(fraction.padEnd(3, '0')));
+  if (style.round !== true && /[1-9]/.test(fraction.slice(3)))
+    throw new ValueProblem(`is ${shown}, and a date holds only milliseconds: say --round to drop the further digits`);
+  return new Date(instantAt(wall, zone, shown) + Number(fraction.slice(0, 3).padEnd(3, '0')));
+}
+
+function partsOf(text: string): Parts | undefined {
+  for (const form of FORMS) {
+    const parts = form.exec(text)?.groups;
+    if (parts !== undefined) return parts;
+  }
+  return undefined;
+}
+
+/** The time without its fraction of a second, as if its zone were UTC. */
+function wallTimeOf(parts: Parts, shown: string, style: DateStyle): number {
+  const { year, one, two, mark, name, hour = '0', minute = '0', second = '0', half } = parts;
+  const [month, day] =
+    one === undefined
+      ? [name === undefined ? Number(parts['month']) : monthOf(name, shown), Number(parts['day'])]
+      : monthAndDay(one, two!, mark!, shown, style).map(Number);
+  const hours = half === undefined ? Number(hour) : (Number(hour) % 12) + (half.toUpperCase() === 'P' ? 12 : 0);
+  const wall = new Date(0);
+  // `Date.UTC` would take the year 1 for 1901.
+  wall.setUTCFullYear(Number(year), month! - 1, day);
+  wall.setUTCHours(hours, Number(minute), Number(second));
+  const exists =
+    wall.getUTCMonth() === month! - 1 &&
+    wall.getUTCDate() === day &&
+    wall.getUTCHours() === hours &&
+    wall.getUTCMinutes() === Number(minute) &&
+    (half === undefined || Number(hour) <= 12);
+  if (!exists) throw new ValueProblem(`is ${shown}, which no calendar has`);
+  return wall.getTime();
+}
+
+function monthOf(name: string, shown: string): number {
+  const month = MONTHS.findIndex((one) => one.startsWith(name.toLowerCase())) + 1;
+  if (month === 0) throw new ValueProblem(`is ${shown}: write the month as a number, or in English`);
+  return month;
 }
 
 function monthAndDay(
@@ -73,10 +114,11 @@ function instantAt(wall: number, zone: string, shown: string): number {
 
 /** The offset from UTC in ms; undefined for a zone whose offset changes. */
 function fixedOffset(zone: string): number | undefined {
-  if (/^(Z|UTC)$/i.test(zone)) return 0;
-  const [, sign, hours, minutes] = /^([+-])(\d\d):?(\d\d)$/.exec(zone) ?? [];
+  if (/^(Z|UTC|GMT)$/i.test(zone)) return 0;
+  const [, sign, hours, minutes = '0', seconds = '0'] =
+    /^(?:UTC|GMT)?([+-])(\d\d)(?::?(\d\d)(?::(\d\d))?)?$/i.exec(zone) ?? [];
   if (sign === undefined) return undefined;
-  return (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
+  return (sign === '-' ? -1 : 1) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds)) * 1000;
 }
 
 const formats = new Map<string, Intl.DateTimeFormat>();

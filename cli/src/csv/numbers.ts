@@ -7,8 +7,8 @@ export interface NumberStyle {
 }
 
 /** Groups of three digits are separated by a mark of the other kind, an apostrophe or a space. */
-const POINT = /^(?:\d{1,3}(?:([,'’ \u00a0\u202f])\d{3}(?:\1\d{3})*)?|\d+)(?:\.\d*)?$|^\.\d+$/;
-const COMMA = /^(?:\d{1,3}(?:([.'’ \u00a0\u202f])\d{3}(?:\1\d{3})*)?|\d+)(?:,\d*)?$|^,\d+$/;
+const POINT = /^(?:[1-9]\d{0,2}(?:([,'’ \u00a0\u202f])\d{3}(?:\1\d{3})*)?|\d+)(?:\.\d*)?$|^\.\d+$/;
+const COMMA = /^(?:[1-9]\d{0,2}(?:([.'’ \u00a0\u202f])\d{3}(?:\1\d{3})*)?|\d+)(?:,\d*)?$|^,\d+$/;
 
 /** Reads a number as people and spreadsheets write it. Returns it as JavaScript does. @throws `ValueProblem` */
 export function readNumber(given: string, { decimal, separator }: NumberStyle): string {
@@ -32,4 +32,18 @@ export function readNumber(given: string, { decimal, separator }: NumberStyle): 
       `is ${JSON.stringify(given)}, that is ${Number(withPoint)} or ${Number(withComma)}: say --decimal point or comma`,
     );
   return `${sign}${withPoint ?? withComma}${exponent}`;
+}
+
+/** Whether a number such as 1,234 depends on the decimal mark. Where commas separate columns, 1.234 does not. */
+export function isAmbiguous(given: string, separator: string): boolean {
+  const [, mark] = /^[+\u2212-]?[1-9]\d{0,2}([.,])\d{3}$/.exec(given.trim()) ?? [];
+  return mark === ',' || (mark === '.' && separator !== ',');
+}
+
+/** The decimal mark that a number such as 1,234.50 or 0,5 shows; undefined if it fits both or neither. */
+export function decimalMarkOf(given: string): NumberStyle['decimal'] {
+  const digits = given.trim().replace(/^[+\u2212-]/, '');
+  const [fitsPoint, fitsComma] = [POINT.test(digits), COMMA.test(digits)];
+  if (fitsPoint === fitsComma) return undefined;
+  return fitsPoint ? 'point' : 'comma';
 }

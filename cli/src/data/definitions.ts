@@ -36,12 +36,13 @@ export interface WriteDefinitions extends Definitions {
   readonly upgrades?: readonly Upgrade[];
   /** Of the whole store. Those of tables are in their definitions. */
   readonly limits?: NonNullable<StoreOptions<Tables>['limits']>;
+  readonly rowBytesMax?: number;
 }
 
 export const OWN_LIBRARY: Library = { memoir, files };
 
 const NAMES = ['tables', 'events', 'projections', 'migrate'] as const;
-const NAMES_TO_WRITE = ['upgrades', 'limits'] as const;
+const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
 
 /** Loads the definitions that a module of the program exports, with its copy of memoir. */
 export async function loadDefinitions(path: string): Promise<{

@@ -30,12 +30,57 @@ export function parseSchema(text: string): StoreSchema {
   return 'tables' in data ? data : { tables: data, events: [] };
 }
 
-/** The fields of a row; those of all its forms if it is a union. */
+/** The fields of a row. Those of a union are the optional fields of all its forms, with the shapes of all. */
 export function fieldsOf(row: Shape): readonly FieldShape[] {
   if (row.kind === 'record') return row.fields;
   if (row.kind !== 'union') return [];
-  const fields = new Map<string, FieldShape>();
-  for (const field of row.branches.flatMap(fieldsOf))
-    if (!fields.has(field.name)) fields.set(field.name, { ...field, optional: true });
-  return [...fields.values()];
+  const types = namedIn(row);
+  const resolve = (shape: Shape): Shape => (shape.kind === 'ref' ? types.get(shape.name)! : shape);
+  const shapes = new Map<string, Shape[]>();
+  for (const { name, shape } of row.branches.map(resolve).flatMap(fieldsOf))
+    shapes.set(name, [...(shapes.get(name) ?? []), ...(shape.kind === 'union' ? shape.branches : [shape])]);
+  return [...shapes].map(([name, all]) => ({ name, shape: unionOf(all.map(resolve)), optional: true }));
+}
+
+/** The simplest shape that has the values of all. */
+function unionOf(shapes: readonly Shape[]): Shape {
+  const has = (kind: Shape['kind']): boolean => shapes.some((shape) => shape.kind === kind);
+  if (has('plain')) return { kind: 'plain' };
+  const values = shapes
+    .flatMap((shape) => (shape.kind === 'enum' ? shape.values : []))
+    .filter((value) => typeof value !== 'string' || !has('string'));
+  const others = shapes.filter(({ kind }) => kind !== 'enum' && (kind !== 'int' || !has('number')));
+  const branches = [...new Map(others.map((shape) => [structureOf(shape), shape])).values()];
+  if (values.length > 0) branches.push({ kind: 'enum', name: '', values });
+  return branches.length === 1 ? branches[0]! : { kind: 'union', branches };
+}
+
+/** The same for shapes that differ only in the names of their types. */
+function structureOf(shape: Shape): string {
+  return JSON.stringify(shape, (_, part: Shape | null) =>
+    part?.kind === undefined || part.kind === 'ref' ? part : { ...part, name: undefined },
+  );
+}
+
+/** The named shapes within a shape, to which others refer. */
+export function namedIn(shape: Shape, found = new Map<string, Shape>()): ReadonlyMap<string, Shape> {
+  if (shape.kind !== 'ref' && 'name' in shape) found.set(shape.name, shape);
+  for (const part of partsOf(shape)) namedIn(part, found);
+  return found;
+}
+
+function partsOf(shape: Shape): readonly Shape[] {
+  switch (shape.kind) {
+    case 'list':
+    case 'map':
+      return [shape.item];
+    case 'record':
+      return shape.fields.map((field) => field.shape);
+    case 'tuple':
+      return shape.items;
+    case 'union':
+      return shape.branches;
+    default:
+      return [];
+  }
 }

@@ -1,6 +1,7 @@
 import { parse } from 'csv-parse/sync';
 
 import type { Column } from '../csv/columns.js';
+import { headerOf } from '../csv/csv-text.js';
 import { unmark } from '../csv/formulas.js';
 import { EXIT, Failure } from '../failure.js';
 
@@ -29,6 +30,10 @@ const RECORDS_SEARCHED = 50;
 
 /** Finds the header, which may have a title above it, and with it the separator. */
 export function findHeader(beginning: string, table: readonly Column[], options: HeaderOptions, name: string): Header {
+  // Nothing is guessed in an export: its rows can look like a header, and its names like anything else.
+  const isDefault = options.columns === undefined && options.map.size === 0 && (options.separator ?? ',') === ',';
+  if (isDefault && beginning.startsWith(headerOf(table)))
+    return { separator: ',', skipped: 1, columns: table, isPadded: false };
   // By this first line, Excel knows the separator.
   const hint = /^sep=(.)\r?\n?$/m.exec(beginning.split(/(?<=\n|\r(?!\n))/, 1)[0]!)?.[1];
   const separators = options.separator === undefined ? (hint === undefined ? SEPARATORS : [hint]) : [options.separator];

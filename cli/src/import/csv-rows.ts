@@ -3,7 +3,8 @@ import { pipeline } from 'node:stream/promises';
 
 import { CsvError, parse, type CastingContext } from 'csv-parse';
 
-import { columnsOf, type CellStyle, type Column } from '../csv/columns.js';
+import { columnsOf, readingOf, type CellStyle, type Column } from '../csv/columns.js';
+import { decimalMarkOf, isAmbiguous } from '../csv/numbers.js';
 import { EXIT, Failure } from '../failure.js';
 import { ValueProblem } from '../output/json-values.js';
 import type { TableSchema } from '../data/schema.js';
@@ -32,7 +33,8 @@ type Cell = string | SpacedCell;
 
 /** Reads the rows of a CSV file. */
 export async function* csvRows(file: InputFile, table: TableSchema, style: CsvStyle): AsyncGenerator<InputRow> {
-  const header = findHeader(await beginningOf(file.text(), BEGINNING_LENGTH), columnsOf(table), style, file.name);
+  const columns = columnsOf(table, readingOf(style));
+  const header = findHeader(await beginningOf(file.text(), BEGINNING_LENGTH), columns, style, file.name);
   const reader = new RowReader(header, style);
   let done = header.skipped;
   // It takes the CSV library three times as long to tell which cells have quotes, and few files need to know.
@@ -42,7 +44,8 @@ export async function* csvRows(file: InputFile, table: TableSchema, style: CsvSt
       if (index++ >= done) {
         if (!hasQuotes && reader.needsQuotes(record)) break;
         done = index;
-        if (!record.every((cell) => textOf(cell).trim() === '')) yield reader.rowOf(record, line);
+        if (reader.needsDecimalMarks(record)) reader.decimalMarks = await decimalMarksIn(file, header);
+        if (!reader.isBlank(record)) yield reader.rowOf(record, line);
       }
       line += linesIn(record);
     }
@@ -64,6 +67,24 @@ async function* records(file: InputFile, separator: string, hasQuotes: boolean):
   }
 }
 
+/** For each column of a file, the decimal mark that its numbers show, if they all show the same. */
+async function decimalMarksIn(file: InputFile, header: Header): Promise<readonly CellStyle['decimal'][]> {
+  const found = header.columns.map(() => new Set<CellStyle['decimal']>());
+  let index = 0;
+  for await (const record of records(file, header.separator, false)) {
+    if (index++ < header.skipped) continue;
+    for (const [i, column] of header.columns.entries()) {
+      const mark = isNumeric(column) ? decimalMarkOf(textOf(record[i] ?? '')) : undefined;
+      if (mark !== undefined) found[i]!.add(mark);
+    }
+  }
+  return found.map((marks) => (marks.size === 1 ? [...marks][0] : undefined));
+}
+
+function isNumeric(column: Column | undefined): boolean {
+  return column?.kind === 'number' || column?.kind === 'bigint';
+}
+
 function textOf(cell: Cell): string {
   return typeof cell === 'string' ? cell : cell.text;
 }
@@ -80,6 +101,8 @@ function linesIn(record: readonly Cell[]): number {
 
 /** Converts records to rows. */
 class RowReader {
+  /** By column. Finding them takes a pass over the file, which few files need. */
+  decimalMarks: readonly CellStyle['decimal'][] | undefined;
   readonly #columns: readonly (Column | undefined)[];
   readonly #style: CellStyle;
   readonly #spaces: CsvStyle['spaces'];
@@ -92,8 +115,21 @@ class RowReader {
 
   /** Whether spaces belong to a text only if it is in quotes. */
   needsQuotes(record: readonly Cell[]): boolean {
-    if (this.#spaces !== undefined) return false;
+    if (this.#spaces === 'trim') return false;
+    if (this.#spaces === 'keep' && record.some((cell) => textOf(cell).trim() !== '')) return false;
     return record.some((cell, i) => this.#columns[i]?.kind === 'text' && textOf(cell).trim() !== cell);
+  }
+
+  needsDecimalMarks(record: readonly Cell[]): boolean {
+    return this.decimalMarks === undefined && record.some((cell, i) => this.#isAmbiguous(textOf(cell), i));
+  }
+
+  /** Whether a record is no row. Spaces in quotes are a text, which can be a key. */
+  isBlank(record: readonly Cell[]): boolean {
+    return record.every((cell, i) => {
+      const keepsSpaces = typeof cell === 'string' && this.#columns[i]?.kind === 'text' && this.#spaces !== 'trim';
+      return (keepsSpaces ? cell : textOf(cell).trim()) === '';
+    });
   }
 
   rowOf(record: readonly Cell[], line: number): InputRow {
@@ -104,7 +140,9 @@ class RowReader {
     for (const [i, column] of this.#columns.entries()) {
       if (column === undefined) continue;
       try {
-        const value = column.read(this.#trimmed(record[i] ?? '', column), this.#style);
+        const text = this.#trimmed(record[i] ?? '', column);
+        const style = this.#isAmbiguous(text, i) ? { ...this.#style, decimal: this.decimalMarks?.[i] } : this.#style;
+        const value = column.read(text, style);
         if (value !== undefined) row[column.name] = value;
       } catch (error) {
         if (!(error instanceof ValueProblem)) throw error;
@@ -113,6 +151,11 @@ class RowReader {
       }
     }
     return { line, row };
+  }
+
+  #isAmbiguous(text: string, column: number): boolean {
+    const { decimal, separator } = this.#style;
+    return decimal === undefined && isNumeric(this.#columns[column]) && isAmbiguous(text, separator);
   }
 
   #trimmed(cell: Cell, { kind }: Column): string {

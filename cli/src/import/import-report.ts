@@ -1,6 +1,6 @@
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
-import type { Counts, Refusal } from './row-writer.js';
+import type { Counts, Refusal } from './import-plan.js';
 
 /** The other refused lines are only counted, unless the output is for a program. */
 const REFUSALS_SHOWN = 20;

@@ -4,8 +4,9 @@ import { askProgram } from 'memoir/control';
 import type { Library, WriteDefinitions } from '../data/definitions.js';
 import { EXIT, Failure } from '../failure.js';
 import { openToWrite } from '../data/open-to-write.js';
+import type { TableSchema } from '../data/schema.js';
 import type { GivenRow } from './input-rows.js';
-import type { OnConflict, RowWriter } from './row-writer.js';
+import { keyOf, writeRows, type OnConflict } from './row-writer.js';
 
 /** Where an import writes to: the data folder, or the program that has it open. */
 interface ImportTarget {
@@ -20,26 +21,25 @@ interface TargetParts {
   readonly library: Library;
   readonly definitions: WriteDefinitions;
   readonly dir: string;
-  readonly writer: RowWriter;
-  readonly table: string;
+  readonly table: TableSchema;
   readonly onConflict: OnConflict;
 }
 
 export async function openTarget(parts: TargetParts): Promise<ImportTarget> {
-  const { library, definitions, dir, writer, table, onConflict } = parts;
+  const { library, definitions, dir, table, onConflict } = parts;
   if ((await askProgram(dir, { kind: 'ping' })) === undefined) {
     const store = await openToWrite(library, definitions, dir);
     return {
       checked: store,
-      write: (rows, meta) => store.transact((tx) => writer.writeTo(tx, rows), { meta }),
+      write: (rows, meta) => store.transact((tx) => writeRows(tx, table, rows, onConflict), { meta }),
       close: () => store.close(),
     };
   }
   return {
     checked: undefined,
     async write(given, meta) {
-      const rows = given.map(({ row }) => ({ key: writer.keyOf(row), row }));
-      if ((await askProgram(dir, { kind: 'write', table, rows, onConflict, meta })) === undefined)
+      const rows = given.map(({ row }) => ({ key: keyOf(table, row), row }));
+      if ((await askProgram(dir, { kind: 'write', table: table.name, rows, onConflict, meta })) === undefined)
         throw new Failure(EXIT.failed, 'the program has ended: repeat the command, and the import goes on from there');
     },
     close: () => Promise.resolve(),

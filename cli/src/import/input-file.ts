@@ -68,6 +68,9 @@ function refuseWorkbook(chunk: Uint8Array, name: string): void {
 function encodingOf(chunk: Uint8Array): string {
   if (chunk[0] === 0xff && chunk[1] === 0xfe) return 'utf-16le';
   if (chunk[0] === 0xfe && chunk[1] === 0xff) return 'utf-16be';
+  // Rows in UTF-8 can have zeros, too, but not the names of their fields.
+  const lineEnd = chunk.indexOf(0x0a);
+  if (lineEnd !== -1 && !chunk.subarray(0, Math.max(lineEnd, 2)).includes(0)) return 'utf-8';
   const zeros = [0, 0];
   for (const [i, byte] of chunk.subarray(0, BEGINNING_BYTES).entries()) if (byte === 0) zeros[i % 2]!++;
   const most = Math.min(chunk.length, BEGINNING_BYTES) / 4;

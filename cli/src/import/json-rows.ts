@@ -1,18 +1,23 @@
-import { readDate, type DateStyle } from '../csv/dates.js';
+import { constants } from 'node:buffer';
+
+import { readingOf } from '../csv/columns.js';
+import type { DateStyle } from '../csv/dates.js';
+import type { NumberStyle } from '../csv/numbers.js';
 import { EXIT, Failure } from '../failure.js';
+import { LongNumber, parseJson } from '../output/exact-numbers.js';
 import { JsonValues, ValueProblem } from '../output/json-values.js';
 import type { Row, TableSchema } from '../data/schema.js';
 import type { InputFile } from './input-file.js';
 import type { InputRow } from './input-rows.js';
 
-export interface JsonStyle extends DateStyle {
+export interface JsonStyle extends DateStyle, Omit<NumberStyle, 'separator'> {
   /** The field for a name in the file; an empty one leaves the value out. */
   readonly map: ReadonlyMap<string, string>;
 }
 
 /** Reads the rows of a file with one object a line, or with a list of objects. Then `line` counts the objects. */
 export async function* jsonRows(file: InputFile, table: TableSchema, style: JsonStyle): AsyncGenerator<InputRow> {
-  const values = new JsonValues(table.row, (text) => readDate(text, style));
+  const values = new JsonValues(table.row, readingOf(style));
   for await (const { line, text, json } of objectsIn(file)) {
     if (json === undefined) yield { line, problem: `is not JSON: ${text}` };
     else yield rowOf(json, line, values, style.map);
@@ -32,6 +37,8 @@ async function* objectsIn(file: InputFile): AsyncGenerator<Item> {
   /** Undefined until there is more than white space. */
   let isList: boolean | undefined;
   for await (const piece of file.text()) {
+    if (rest.length + piece.length > constants.MAX_STRING_LENGTH)
+      throw new Failure(EXIT.usage, `${file.name} is too large for one JSON value: write one object a line (NDJSON)`);
     rest += piece;
     isList ??= rest.trim() === '' ? undefined : rest.trimStart().startsWith('[');
     // A list can only be parsed as a whole.
@@ -47,7 +54,7 @@ async function* objectsIn(file: InputFile): AsyncGenerator<Item> {
 function* parsed(text: string, line: number): Generator<Item> {
   if (text.trim() === '') return;
   try {
-    yield { line, json: JSON.parse(text) as unknown };
+    yield { line, json: parseJson(text) };
   } catch {
     yield { line, text: JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text) };
   }
@@ -56,7 +63,7 @@ function* parsed(text: string, line: number): Generator<Item> {
 function* listOf(text: string, name: string): Generator<Item> {
   let list: readonly unknown[];
   try {
-    list = JSON.parse(text) as readonly unknown[];
+    list = parseJson(text) as readonly unknown[];
   } catch (error) {
     throw new Failure(EXIT.usage, `${name} is not valid JSON: ${(error as Error).message}`);
   }
@@ -64,11 +71,14 @@ function* listOf(text: string, name: string): Generator<Item> {
 }
 
 function rowOf(json: unknown, line: number, values: JsonValues, map: JsonStyle['map']): InputRow {
+  if (json instanceof LongNumber) return { line, problem: `is ${json.text}, and not an object` };
   if (typeof json !== 'object' || json === null || Array.isArray(json))
     return { line, problem: `is ${JSON.stringify(json)}, and not an object` };
-  const entries = Object.entries(json).map(([name, value]) => [map.get(name) ?? name, value] as const);
+  const entries = Object.entries(json)
+    .filter(([name]) => map.get(name) !== '')
+    .map(([name, value]) => [map.get(name) ?? name, value] as const);
   try {
-    return { line, row: values.fromJson(Object.fromEntries(entries.filter(([name]) => name !== ''))) as Row };
+    return { line, row: values.fromJson(Object.fromEntries(entries)) as Row };
   } catch (error) {
     if (!(error instanceof ValueProblem)) throw error;
     return { line, problem: `${error.path} ${error.message}` };

@@ -22,6 +22,7 @@ export interface ReadingOptions {
   readonly decimal?: 'point' | 'comma';
   readonly empty: ReadonlyMap<string, Empty>;
   readonly spaces?: 'keep' | 'trim';
+  readonly round?: boolean;
 }
 
 /** Adds them to a command. */
@@ -41,6 +42,7 @@ export function addReadingOptions(command: Command): void {
     .addOption(choice('--dates <order>', 'the order of dates such as 01/02/2026', ['dmy', 'mdy']))
     .option('--zone <zone>', 'the time zone of times that name none', parseZone)
     .addOption(choice('--decimal <mark>', 'the decimal mark of numbers such as 1.234', ['point', 'comma']))
+    .option('--round', 'round numbers that have too many digits, and cut times to milliseconds')
     .option(
       '--empty <meaning>',
       'an empty cell is absent, null or text; also for one field: note=text',

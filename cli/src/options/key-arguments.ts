@@ -1,4 +1,5 @@
 import { EXIT, Failure } from '../failure.js';
+import { keepsItsDigits } from '../output/exact-numbers.js';
 import { JsonValues, ValueProblem } from '../output/json-values.js';
 import { fieldsOf, type Shape, type TableSchema } from '../data/schema.js';
 
@@ -24,6 +25,7 @@ function readPart(shape: Shape, text: string, values: JsonValues): unknown {
     case 'int':
     case 'number':
       if (text.trim() === '' || Number.isNaN(Number(text))) throw new ValueProblem(`is a number, not ${text}`);
+      if (!keepsItsDigits(text)) throw new ValueProblem(`is a number, and none has all the digits of ${text}`);
       return Number(text);
     case 'boolean':
       if (text !== 'true' && text !== 'false') throw new ValueProblem(`is true or false, not ${text}`);

@@ -1,4 +1,5 @@
-import type { FieldShape, Row, Shape } from '../data/schema.js';
+import { namedIn, type FieldShape, type Row, type Shape } from '../data/schema.js';
+import { keepsItsDigits, LongNumber } from './exact-numbers.js';
 
 // Rows as JSON that people and other programs understand: dates as ISO strings, bytes as base64url, bigints as strings
 // of digits. The shape of a value tells them from other strings. Where it cannot, in plain data and in unions such as
@@ -18,12 +19,21 @@ export class ValueProblem extends Error {
   }
 }
 
-type ReadDate = (text: string) => Date;
+/** How values are read from text. */
+export interface Reading {
+  readonly readDate: (text: string) => Date;
+  /** Rewrites a number that was given as text in the notation of JavaScript. */
+  readonly readNumber: (text: string) => string;
+  /** Whether a number may lose digits. */
+  readonly round: boolean;
+}
 
-interface Context {
+/** Only times with date, time and zone, and only numbers that keep their digits. */
+const STRICT: Reading = { readDate: readInstant, readNumber: (text) => text, round: false };
+
+interface Context extends Reading {
   /** The named shapes, to which others refer. */
   readonly types: ReadonlyMap<string, Shape>;
-  readonly readDate: ReadDate;
 }
 
 type Convert = (shape: Shape, value: unknown, context: Context) => unknown;
@@ -33,10 +43,9 @@ export class JsonValues {
   readonly #shape: Shape;
   readonly #context: Context;
 
-  /** @param readDate reads a time from text; by default, only one with date, time and zone */
-  constructor(shape: Shape, readDate: ReadDate = readInstant) {
+  constructor(shape: Shape, reading = STRICT) {
     this.#shape = shape;
-    this.#context = { types: namedIn(shape), readDate };
+    this.#context = { ...reading, types: namedIn(shape) };
   }
 
   toJson(value: unknown): unknown {
@@ -58,28 +67,6 @@ export class JsonValues {
 
   resolve(shape: Shape): Shape {
     return shape.kind === 'ref' ? this.#context.types.get(shape.name)! : shape;
-  }
-}
-
-function namedIn(shape: Shape, found = new Map<string, Shape>()): ReadonlyMap<string, Shape> {
-  if (shape.kind !== 'ref' && 'name' in shape) found.set(shape.name, shape);
-  for (const part of partsOf(shape)) namedIn(part, found);
-  return found;
-}
-
-function partsOf(shape: Shape): readonly Shape[] {
-  switch (shape.kind) {
-    case 'list':
-    case 'map':
-      return [shape.item];
-    case 'record':
-      return shape.fields.map((field) => field.shape);
-    case 'tuple':
-      return shape.items;
-    case 'union':
-      return shape.branches;
-    default:
-      return [];
   }
 }
 
@@ -107,6 +94,8 @@ function encode(shape: Shape, value: unknown, context: Context): unknown {
 }
 
 function decode(shape: Shape, json: unknown, context: Context): unknown {
+  if (json instanceof LongNumber && shape.kind !== 'bigint' && shape.kind !== 'union')
+    return toNumber(json.text, context.round);
   switch (shape.kind) {
     case 'ref':
       return decode(context.types.get(shape.name)!, json, context);
@@ -116,15 +105,19 @@ function decode(shape: Shape, json: unknown, context: Context): unknown {
       return typeof json === 'string' ? readBytes(json) : json;
     case 'bigint':
       return readBigint(json);
-    case 'plain':
+    case 'int':
     case 'number':
+      return typeof json === 'string' ? toNumber(context.readNumber(json), context.round) : decodePlain(json, context);
+    case 'plain':
     case 'enum':
-      return decodePlain(json);
+      return decodePlain(json, context);
     case 'union': {
-      if (isAmbiguous(shape.branches, context)) return decodePlain(json);
+      if (isAmbiguous(shape.branches, context)) return decodePlain(json, context);
       const type = jsonTypeOf(json);
-      const branch = shape.branches.find((one) => jsonTypesOf(one, context).includes(type));
-      return branch === undefined ? json : decode(branch, json, context);
+      const branch =
+        shape.branches.find((one) => jsonTypesOf(one, context).includes(type)) ??
+        shape.branches.find(({ kind }) => OTHER_NOTATIONS[type]?.includes(kind));
+      return branch === undefined ? decodePlain(json, context) : decode(branch, json, context);
     }
     default:
       return convertParts(shape, json, context, decode);
@@ -162,6 +155,12 @@ function fieldMap(fields: readonly FieldShape[]): ReadonlyMap<string, FieldShape
 }
 
 type JsonType = 'null' | 'boolean' | 'number' | 'string' | 'list' | 'object';
+
+/** Other programs write bigints without quotes, and decimal numbers with them. */
+const OTHER_NOTATIONS: Readonly<Partial<Record<JsonType, readonly Shape['kind'][]>>> = {
+  number: ['bigint'],
+  string: ['int', 'number'],
+};
 
 /** The types of JSON that a branch of a union can be. */
 function jsonTypesOf(branch: Shape, context: Context): readonly JsonType[] {
@@ -207,6 +206,7 @@ function branchOf(branches: readonly Shape[], value: unknown, context: Context):
 function jsonTypeOf(json: unknown): JsonType {
   if (json === null) return 'null';
   if (Array.isArray(json)) return 'list';
+  if (json instanceof LongNumber) return 'number';
   return typeof json as JsonType;
 }
 
@@ -227,17 +227,30 @@ export function encodePlain(value: unknown): unknown {
   return Object.fromEntries(entries.map(([name, item]) => [isTagLike ? `$${name}` : name, encodePlain(item)]));
 }
 
-function decodePlain(json: unknown): unknown {
-  if (Array.isArray(json)) return json.map(decodePlain);
+function decodePlain(json: unknown, reading: Reading): unknown {
+  if (json instanceof LongNumber) return toNumber(json.text, reading.round);
+  if (Array.isArray(json)) return json.map((item) => decodePlain(item, reading));
   if (!isObject(json)) return json;
   const entries = Object.entries(json);
   const [name, item] = entries.length === 1 ? entries[0]! : ['', undefined];
   if (name === '$bigint') return readBigint(item);
-  if (name === '$number') return Number(item);
-  if (name === '$date') return readInstant(String(item));
+  if (name === '$number') return readSpecialNumber(item);
+  if (name === '$date') return reading.readDate(String(item));
   if (name === '$bytes') return readBytes(String(item));
   const isTagLike = name.startsWith('$$');
-  return Object.fromEntries(entries.map(([key, one]) => [isTagLike ? key.slice(1) : key, decodePlain(one)]));
+  return Object.fromEntries(entries.map(([key, one]) => [isTagLike ? key.slice(1) : key, decodePlain(one, reading)]));
+}
+
+/** The number that a decimal text stands for. @throws `ValueProblem` if it would lose digits */
+export function toNumber(text: string, mayRound: boolean): number {
+  if (mayRound || keepsItsDigits(text)) return Number(text);
+  const advice = 'store it as a bigint or a text, or say --round';
+  throw new ValueProblem(`is ${text}, which as a number would become ${Number(text)}: ${advice}`);
+}
+
+function readSpecialNumber(json: unknown): number {
+  if (typeof json === 'string' && /^(?:NaN|-?Infinity|-0)$/.test(json)) return Number(json);
+  throw new ValueProblem('has a $number that is not "NaN", "Infinity", "-Infinity" or "-0"');
 }
 
 /** Date, time and zone, as `toISOString` and most other programs write them. */
@@ -251,6 +264,8 @@ export function readInstant(text: string): Date {
 }
 
 function readBytes(text: string): Uint8Array {
+  // PostgreSQL's hex format of bytea
+  if (/^\\x[\da-f]*$/i.test(text) && text.length % 2 === 0) return new Uint8Array(Buffer.from(text.slice(2), 'hex'));
   const bytes = Buffer.from(text, 'base64url');
   const isBase64 = bytes.toString('base64url') === text.replace(/=+$/, '').replaceAll('+', '-').replaceAll('/', '_');
   if (!isBase64) throw new ValueProblem(`is ${JSON.stringify(text)}: write bytes as base64`);
@@ -258,11 +273,11 @@ function readBytes(text: string): Uint8Array {
 }
 
 function readBigint(json: unknown): unknown {
-  if (typeof json === 'string' && /^-?\d+$/.test(json)) return BigInt(json);
-  if (typeof json !== 'number') return json;
-  // JSON.parse has rounded it.
-  if (!Number.isSafeInteger(json)) throw new ValueProblem(`is ${json}: write large numbers in quotes`);
-  return BigInt(json);
+  const isNumber = json instanceof LongNumber || typeof json === 'number';
+  const text = json instanceof LongNumber ? json.text : typeof json === 'number' ? String(json) : json;
+  if (typeof text === 'string' && /^-?\d+$/.test(text)) return BigInt(text);
+  if (isNumber) throw new ValueProblem(`is ${String(text)}: write a whole number with all its digits`);
+  return json;
 }
 
 function isObject(value: unknown): value is Row {

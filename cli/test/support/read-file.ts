@@ -4,13 +4,20 @@ import { describeSchema } from 'memoir';
 import { openInput } from '../../src/import/input-file.js';
 import type { InputRow } from '../../src/import/input-rows.js';
 import { addReadingOptions, rowsOf, type ReadingOptions } from '../../src/import/reading-options.js';
-import { parseSchema } from '../../src/data/schema.js';
+import { parseSchema, type TableSchema } from '../../src/data/schema.js';
 import { tables } from './task-store.js';
 
-const table = parseSchema(describeSchema({ tables })).tables.find(({ name }) => name === 'tasks')!;
+const tasks = parseSchema(describeSchema({ tables })).tables.find(({ name }) => name === 'tasks')!;
 
 /** What `import` reads of a file for the table of tasks, under options of its command line. */
-export async function readTasks(content: string | Uint8Array, ...options: readonly string[]): Promise<InputRow[]> {
+export const readTasks = (content: string | Uint8Array, ...options: readonly string[]) =>
+  readRows(tasks, content, ...options);
+
+export async function readRows(
+  table: TableSchema,
+  content: string | Uint8Array,
+  ...options: readonly string[]
+): Promise<InputRow[]> {
   const command = new Command();
   addReadingOptions(command);
   command.exitOverride().parse([...options], { from: 'user' });

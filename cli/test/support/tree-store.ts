@@ -9,6 +9,11 @@ export const tables = {
     primaryKey: 'id',
     references: { within: { fields: ['within'], to: 'self', deferrable: true } },
   }) as Table,
+  // Not deferrable: a program can only close a cycle by an update.
+  staff: table(t.strict({ firm: t.string, id: t.Int, boss: t.union([t.Int, t.null]) }), {
+    primaryKey: ['firm', 'id'],
+    references: { boss: { fields: ['firm', 'boss'], to: 'self' } },
+  }) as Table,
 };
 
 export const modulePath = import.meta.filename;

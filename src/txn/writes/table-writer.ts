@@ -15,6 +15,9 @@ import { uniqueViolation } from './unique-violation-error.js';
 import type { WriteContext } from './write-context.js';
 import { removeRow, writeRow } from './write-row.js';
 
+/** The key of a method for `memoir import`, whose rows may refer to each other in a cycle. */
+const DEFER_REFERENCES = Symbol.for('memoir.deferReferences');
+
 /**
  * The statements that write to a table. A statement that fails is undone, so that a body can catch its error and go on.
  * `TableWriter` is the public type.
@@ -25,6 +28,11 @@ export class UntypedTableWriter extends UntypedTableReader {
   constructor(table: TableState, tx: WriteContext) {
     super(table, tx);
     this.#tx = tx;
+  }
+
+  /** From now on, the references of written rows are checked at the end of the transaction only. */
+  [DEFER_REFERENCES](): void {
+    this.#tx.referenceChecks = 'end';
   }
 
   // A closure for each statement would be an eighth of a write's garbage.
@@ -120,7 +128,7 @@ export class UntypedTableWriter extends UntypedTableReader {
     tx.bytes = bytes;
     tx.changes = changes;
     const blamed = toMemoirError(error, `a row of ${this.table.name}`, { table: this.table.name });
-    if (blamed instanceof MemoirError && !tx.violations.includes(blamed)) tx.violations.push(blamed);
+    if (blamed instanceof MemoirError && tx.violations.at(-1) !== blamed) tx.violations.push(blamed);
     return blamed;
   }
 

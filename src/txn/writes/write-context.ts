@@ -18,8 +18,8 @@ export interface Limits {
 }
 
 /**
- * When references are checked: `statements` as their definitions say; `end`: all of them also at the end, for rows that
- * are not written by statements; `none`: never, and deletions have no effect on other rows.
+ * When references are checked: `statements` as their definitions say; `end`: all of them at the end, and deletions also
+ * at their statements; `none`: never, and deletions have no effect on other rows.
  */
 export type ReferenceChecks = 'statements' | 'end' | 'none';
 
@@ -29,7 +29,7 @@ export interface WriteContext extends ReadContext {
   readonly limits: Limits;
   /** If true, stored rows are frozen, and written rows must not have accessors. */
   readonly development: boolean;
-  readonly referenceChecks: ReferenceChecks;
+  referenceChecks: ReferenceChecks;
   /** The errors of all refused statements, including those that the body caught. */
   readonly violations: MemoirError[];
   /** The number of statements that are running. One that overflowed the stack may never be subtracted. */

@@ -31,7 +31,8 @@ export function writeRow(tx: WriteContext, table: TableState, row: Row, key: Key
     throw uniqueViolation(table, conflict.index.plan.name, conflict.key, table.rows.at(conflict.slot)!);
   chargeWrite(tx, table, own, row);
   engine.put(table, key, own, row);
-  if (table.definition.references.length > 0 && tx.referenceChecks !== 'none') checkWrittenRow(tx, table, present, row);
+  if (table.definition.references.length > 0 && tx.referenceChecks === 'statements')
+    checkWrittenRow(tx, table, present, row);
   return row;
 }
 

@@ -1,0 +1,56 @@
+import { randomUUID } from 'node:crypto';
+
+const DECIMAL = /^[+-]?(\d*)\.?(\d*)(?:e([+-]?\d+))?$/i;
+
+/** Any decimal number of up to 15 digits survives as a double (IEEE 754), if it has no large exponent. */
+const MAY_BE_ROUNDED = /[\d.]{16}|\d[eE][+-]?\d{3}/;
+
+/** Whether the number that a decimal text becomes is written with the same digits again. */
+export function keepsItsDigits(text: string): boolean {
+  if (!MAY_BE_ROUNDED.test(text)) return true;
+  const number = Number(text);
+  if (!Number.isFinite(number)) return false;
+  const given = canonical(text);
+  if (given.value === canonical(String(number)).value) return true;
+  // Many programs write doubles with 17 digits, such as 0.10000000000000001. An integer may be an id, though.
+  const isInteger = /^[+-]?\d+(\.0*)?$/.test(text);
+  return !isInteger && given.digits <= 100 && given.value === canonical(number.toPrecision(given.digits)).value;
+}
+
+/** The significant digits and the exponent, which are the same however a number is written. */
+function canonical(text: string): { readonly value: string; readonly digits: number } {
+  const [, whole = '', fraction = '', exponent = '0'] = DECIMAL.exec(text) ?? [];
+  const all = `${whole}${fraction}`;
+  const first = all.search(/[1-9]/);
+  if (first === -1) return { value: '0', digits: 1 };
+  let end = all.length;
+  while (all[end - 1] === '0') end--;
+  return { value: `${all.slice(first, end)}e${Number(exponent) + whole.length - first}`, digits: end - first };
+}
+
+/** A number in JSON that a double may not hold, as it was written. */
+export class LongNumber {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+/** Like `JSON.parse`, but returns long numbers as `LongNumber`. Node 20 does not give a reviver the source text. */
+export function parseJson(text: string): unknown {
+  const parsed: unknown = JSON.parse(text);
+  if (!MAY_BE_ROUNDED.test(text)) return parsed;
+  let prefix: string | undefined;
+  let isInString = false;
+  const marked = text.replace(/\\.|"|-?\d[\d.e+-]*/gi, (token) => {
+    if (token === '"') isInString = !isInString;
+    const isLong = !isInString && token !== '"' && (Math.abs(Number(token)) >= 2 ** 53 || !keepsItsDigits(token));
+    return isLong ? `"${(prefix ??= randomUUID())}${token}"` : token;
+  });
+  if (prefix === undefined) return parsed;
+  const mark = prefix;
+  return JSON.parse(marked, (_, value: unknown) =>
+    typeof value === 'string' && value.startsWith(mark) ? new LongNumber(value.slice(mark.length)) : value,
+  );
+}

@@ -1,0 +1,51 @@
+import { columnsOf } from '../csv/columns.js';
+import { csvOf, headerOf } from '../csv/csv-text.js';
+import type { Row, TableSchema } from '../data/schema.js';
+import { JsonValues } from './json-values.js';
+import { LineWriter, type Terminal } from './terminal.js';
+
+export type Format = 'csv' | 'ndjson' | 'json';
+
+/** Rows per call of the CSV library. */
+const ROWS_AT_ONCE = 500;
+
+/** Writes the rows of a table so that `import` reads them back equal. */
+export function writeTable(terminal: Terminal, table: TableSchema, rows: Iterable<Row>, format: Format): Promise<void> {
+  return format === 'csv' ? writeCsv(terminal, table, rows) : writeJson(terminal, table, rows, format);
+}
+
+async function writeCsv(terminal: Terminal, table: TableSchema, rows: Iterable<Row>): Promise<void> {
+  const columns = columnsOf(table);
+  await terminal.write(headerOf(columns));
+  let lines: string[][] = [];
+  for (const row of rows) {
+    // An absent field may have the name of an inherited property.
+    lines.push(columns.map((column) => column.write(Object.hasOwn(row, column.name) ? row[column.name] : undefined)));
+    if (lines.length < ROWS_AT_ONCE) continue;
+    await terminal.write(csvOf(lines));
+    lines = [];
+  }
+  await terminal.write(csvOf(lines));
+}
+
+async function writeJson(
+  terminal: Terminal,
+  table: TableSchema,
+  rows: Iterable<Row>,
+  format: 'ndjson' | 'json',
+): Promise<void> {
+  const values = new JsonValues(table.row);
+  const lines = new LineWriter(terminal);
+  if (format === 'ndjson') for (const row of rows) await lines.line(JSON.stringify(values.toJson(row)));
+  else {
+    let previous: string | undefined;
+    await lines.line('[');
+    for (const row of rows) {
+      if (previous !== undefined) await lines.line(`${previous},`);
+      previous = JSON.stringify(values.toJson(row));
+    }
+    if (previous !== undefined) await lines.line(previous);
+    await lines.line(']');
+  }
+  await lines.end();
+}
