@@ -22,6 +22,7 @@ const slow = [
   'damaged-log',
   'docs',
   'erase-files',
+  'etcd-errors',
   'expiry-timer',
   'expiry-timer-durable',
   'file-log-contract',

@@ -23,6 +23,8 @@ interface Server {
 }
 
 export interface ClusterOptions {
+  /** 3 by default. A single NATS server is not clustered. */
+  readonly nodes?: number;
   /** Further arguments for each node. */
   readonly args?: readonly string[];
   /** Whether clients must use TLS; `certificates` has those of the nodes then. */
@@ -31,6 +33,8 @@ export interface ClusterOptions {
   readonly bytesMax?: number;
   /** Whether JetStream syncs each message before it acknowledges it, which needs NATS 2.10 or later. */
   readonly isSynced?: boolean;
+  /** Further settings of JetStream. */
+  readonly jetstream?: Readonly<Record<string, unknown>>;
   /** Further settings of NATS servers. */
   readonly settings?: Readonly<Record<string, unknown>>;
 }
@@ -56,8 +60,9 @@ const etcd: Server = {
 const nats: Server = {
   command: 'nats-server',
   debianPackage: 'nats-server',
-  args(dir, node, ports, { isSecure, isSynced, bytesMax = 2 ** 30, settings: further }) {
+  args(dir, node, ports, { isSecure, isSynced, bytesMax = 2 ** 30, jetstream, settings: further }) {
     const [client, peer, monitoring] = ports[node]!;
+    const routes = ports.map(([, other]) => local(other, 'nats'));
     const settings = {
       server_name: `node${node}`,
       listen: `127.0.0.1:${client}`,
@@ -65,8 +70,9 @@ const nats: Server = {
       jetstream: {
         ...{ store_dir: join(dir, `node${node}`), max_mem: 2 ** 26, max_file: bytesMax },
         ...(isSynced === true && { sync_interval: 'always' }),
+        ...jetstream,
       },
-      cluster: { name: 'test', listen: `127.0.0.1:${peer}`, routes: ports.map(([, other]) => local(other, 'nats')) },
+      ...(ports.length > 1 && { cluster: { name: 'test', listen: `127.0.0.1:${peer}`, routes } }),
       ...(isSecure === true && { tls: createCertificate(join(dir, `node${node}`)) }),
       ...further,
     };
@@ -98,7 +104,7 @@ function createCertificate(dir: string): object {
   return files;
 }
 
-/** Three nodes of a database on this machine, in a temporary folder, to be killed and paused. */
+/** The nodes of a database on this machine, in a temporary folder, to be killed and paused. */
 export class DatabaseCluster {
   /** The URLs for clients, one for each node. */
   readonly urls: readonly string[];
@@ -121,11 +127,12 @@ export class DatabaseCluster {
   }
 
   static async start(kind: keyof typeof servers, options: ClusterOptions = {}): Promise<DatabaseCluster> {
-    const ports = await freePorts(NODES * 3);
-    const perNode = Array.from({ length: NODES }, (_, node) => ports.slice(node * 3, node * 3 + 3));
+    const { nodes = NODES } = options;
+    const ports = await freePorts(nodes * 3);
+    const perNode = Array.from({ length: nodes }, (_, node) => ports.slice(node * 3, node * 3 + 3));
     const cluster = new DatabaseCluster(servers[kind], perNode, options);
     try {
-      for (let node = 0; node < NODES; node++) cluster.#launch(node);
+      for (let node = 0; node < nodes; node++) cluster.#launch(node);
       await cluster.ready();
     } catch (error) {
       await cluster.stop();
@@ -161,6 +168,14 @@ export class DatabaseCluster {
   /** Lets every write of a node fail, as on a full disk. It may end by itself; `restart` gives it space again. */
   fillDisk(node: number): void {
     execFileSync('prlimit', ['--pid', String(this.#processes[node]!.pid), '--fsize=1:unlimited']);
+  }
+
+  /** Makes NATS servers reload their configuration, with other further settings. */
+  reload(settings: Readonly<Record<string, unknown>>): void {
+    for (const [node, process] of this.#processes.entries()) {
+      this.#server.args(this.dir, node, this.#ports, { ...this.#options, settings });
+      process?.kill('SIGHUP');
+    }
   }
 
   /** Starts a killed node again, with its data. */

@@ -20,7 +20,7 @@ interface Answer {
   readonly header: { readonly revision: number };
 }
 
-interface KeyRange {
+export interface KeyRange {
   readonly key: string;
   /** Exclusive. Absent if only the key is meant. */
   readonly range_end?: string;
@@ -47,6 +47,7 @@ export interface Comparison extends KeyRange {
   readonly target: number;
   readonly version?: number;
   readonly mod_revision?: number;
+  readonly value?: Uint8Array;
 }
 
 export const EQUAL = 0;
@@ -54,6 +55,7 @@ export const GREATER = 1;
 export const LESS = 2;
 export const VERSION = 0;
 export const MOD = 2;
+export const VALUE = 3;
 
 /** One of these. */
 export interface Operation {
@@ -74,7 +76,7 @@ interface TransactionAnswer extends Answer {
   readonly responses?: readonly { readonly response_range?: RangeAnswer }[];
 }
 
-interface WatchRequest {
+export interface WatchRequest {
   readonly create_request: KeyRange & { readonly start_revision: number; readonly filters: readonly number[] };
 }
 
@@ -83,13 +85,21 @@ export const NODELETE = 1;
 interface WatchAnswer {
   readonly events?: readonly { readonly kv: KeyValue }[];
   readonly canceled?: number;
+  /** Absent if the watch was canceled because its revision is compacted. */
+  readonly cancel_reason?: Uint8Array;
 }
 
 const keyRange = new MessageType<KeyRange>({ key: 1, range_end: 2 });
 const rangeRequest = new MessageType<RangeRequest>({ key: 1, range_end: 2, limit: 3, keys_only: 8 });
 const put = new MessageType<Put>({ key: 1, value: 2 });
 const comparison = new MessageType<Comparison>({
-  ...{ result: 1, target: 2, key: 3, version: 4, mod_revision: 6, range_end: 64 },
+  result: 1,
+  target: 2,
+  key: 3,
+  version: 4,
+  mod_revision: 6,
+  value: 7,
+  range_end: 64,
 });
 const operation = new MessageType<Operation>({
   request_range: [1, rangeRequest],
@@ -124,7 +134,7 @@ export const WATCH = method(
       new MessageType<WatchRequest['create_request']>({ key: 1, range_end: 2, start_revision: 3, filters: 5 }),
     ],
   }),
-  new MessageType<WatchAnswer>({ canceled: 4, events: [11, event, 'list'] }),
+  new MessageType<WatchAnswer>({ canceled: 4, cancel_reason: 6, events: [11, event, 'list'] }),
 );
 export const AUTHENTICATE = method(
   'Auth/Authenticate',

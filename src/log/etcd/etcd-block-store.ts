@@ -2,10 +2,9 @@ import { setMaxListeners } from 'node:events';
 
 import { onAbort } from '../../platform/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
-import { TIMER_MS_MAX } from '../../platform/platform.js';
-import type { BlockRange, BlockStore } from '../blocks/block-store.js';
+import type { BlockRange, BlockStore, ExpectedBlock } from '../blocks/block-store.js';
+import { Warnings } from '../blocks/warnings.js';
 import {
-  COMPACT,
   DELETE_RANGE,
   EQUAL,
   GREATER,
@@ -16,7 +15,7 @@ import {
   RANGE,
   TRANSACTION,
   VERSION,
-  WATCH,
+  type Comparison,
   type EtcdMethod,
   type KeyValue,
   type Operation,
@@ -24,14 +23,18 @@ import {
   type RangeRequest,
 } from './etcd-api.js';
 import { EtcdClient, type EtcdCall, type EtcdConnection } from './etcd-client.js';
+import { isFull } from './etcd-errors.js';
+import { HistoryCompactor } from './history-compactor.js';
+import { keyOf, LogKeys, numberOf } from './log-keys.js';
+import { hasPrefix } from './prefix-comparisons.js';
 
 export interface EtcdOptions extends EtcdConnection {
   /** The name of the log: all its keys start with it and a colon. It has letters, digits and `/ - _ .`. */
   readonly name: string;
   /**
-   * How long etcd keeps the revisions of removed blocks and replaced values, in milliseconds; 5 minutes by default. The
-   * history belongs to the whole cluster: other programs need it to resume a watch. `Infinity` leaves it to etcd's
-   * `--auto-compaction-retention`.
+   * Makes memoir compact the history of the whole cluster when it is this old, in milliseconds. Other programs can then
+   * no longer read or watch from older revisions. `Infinity` leaves it to etcd's `--auto-compaction-retention`. By
+   * default, memoir compacts only a cluster without keys of other programs: after 5 minutes, and when it closes.
    */
   readonly revisionsKeptMs?: number;
 }
@@ -39,7 +42,6 @@ export interface EtcdOptions extends EtcdConnection {
 type RequestOf<M> = M extends EtcdMethod<infer Q, object> ? Q : never;
 
 export const ETCD_OPTIONS = ['name', 'endpoints', 'tls', 'username', 'password', 'timeoutMs', 'revisionsKeptMs'];
-const REVISIONS_KEPT_MS = 300_000;
 /** etcd's default limit of a request is 1.5 MiB (`--max-request-bytes`); the rest is for keys. */
 const BYTES_MAX = 1_500_000;
 /** Blocks per request: 24 MB if all have the largest size. */
@@ -49,9 +51,6 @@ const PAGE_AFTER_SMALL = 64;
 const SMALL_BYTES = 2 ** 14;
 /** Blocks removed per request. etcd answers nobody else meanwhile; 10,000 take about 0.2 s. */
 const REMOVED_AT_ONCE = 10_000;
-/** How often values are replaced before etcd may forget the old ones. Heartbeats replace one each second. */
-const VALUES_PER_COMPACTION = 1_000;
-const DIGITS = 16;
 
 /**
  * Stores blocks in etcd 3.4 or later, each under a key of its own. Appends are durable on most nodes.
@@ -66,60 +65,61 @@ export class EtcdBlockStore implements BlockStore {
   readonly durability = 'quorum';
   readonly isLinearizable = true;
   readonly #client: EtcdClient;
-  readonly #name: string;
-  readonly #revisionsKeptMs: number;
+  readonly #keys: LogKeys;
+  readonly #compactor: HistoryCompactor;
+  readonly #warnings = new Warnings();
   readonly #closing = new AbortController();
-  readonly #compactions = new Set<ReturnType<typeof setTimeout>>();
-  #replaced = 0;
+  #closed: Promise<void> | undefined;
 
   /** @throws `OptionInvalid` */
   constructor(options: EtcdOptions) {
     checkOptions('EtcdBlockStore', options, ETCD_OPTIONS);
-    const { name, endpoints, timeoutMs, revisionsKeptMs = REVISIONS_KEPT_MS } = options;
+    const { name, endpoints, timeoutMs, revisionsKeptMs } = options;
     if (!/^[\w/.-]+$/.test(name)) throw invalid('name', name, 'must have letters, digits and / - _ .');
     checkEndpoints(endpoints);
     if (timeoutMs !== undefined && (typeof timeoutMs !== 'number' || !(timeoutMs > 0)))
       throw invalid('timeoutMs', timeoutMs, 'must be a number of ms above 0');
-    if (!(revisionsKeptMs >= 0))
+    if (revisionsKeptMs !== undefined && (typeof revisionsKeptMs !== 'number' || !(revisionsKeptMs >= 0)))
       throw invalid('revisionsKeptMs', revisionsKeptMs, 'must be a number of ms, at least 0');
-    this.#client = connect(options);
-    this.#name = name;
-    this.#revisionsKeptMs = revisionsKeptMs;
+    const warn = this.#warnings.add;
+    this.#client = connect(options, warn);
+    this.#keys = new LogKeys(name);
+    this.#compactor = new HistoryCompactor({ client: this.#client, keys: this.#keys, revisionsKeptMs, warn });
     setMaxListeners(0, this.#closing.signal); // one for each request
   }
 
-  async append(index: number, block: Uint8Array): Promise<Uint8Array | undefined> {
+  async append(index: number, block: Uint8Array, previous?: ExpectedBlock): Promise<Uint8Array | undefined> {
     checkSize('block', block);
     const call: EtcdCall = { signal: this.#signal() };
     let stored: Uint8Array | undefined;
     try {
-      const answer = await this.#client.call(TRANSACTION, this.#appending(index, block), call);
+      const answer = await this.#client.call(TRANSACTION, this.#appending(index, block, previous), call);
       if (answer.succeeded === 1) return undefined;
       const [there, first] = answer.responses!.map(({ response_range }) => response_range?.kvs?.[0]);
-      if (there === undefined && first !== undefined && indexOf(first) > index) throw compacted(index, indexOf(first));
-      if (there === undefined)
-        throw new MemoirError('LogRefused', `etcd has no block ${index - 1} for block ${index} to follow`);
+      if (there === undefined && first !== undefined && numberOf(first) > index)
+        throw compacted(index, numberOf(first));
+      if (there === undefined) throw cannotFollow(index, previous);
       stored = bytesOf(there);
     } catch (cause) {
       // A full database refuses the request without a look at the blocks: an earlier append may have stored this one.
-      if (call.isFull === true) stored = await this.#find(index).catch(() => void (call.isUncertain = true));
-      if (stored === undefined && call.isUncertain === true && codeOf(cause) !== 'OffsetCompacted')
-        throw new MemoirError('OutcomeUnknown', `etcd did not say whether it has stored block ${index}`, { cause });
+      if (isFull(cause)) stored = await this.#find(index).catch(() => void (call.isUncertain = true));
+      if (stored === undefined && call.isUncertain === true && !isAboutBlocks(cause))
+        throw outcomeUnknown(index, cause);
       if (stored === undefined) throw cause;
     }
     // An unanswered attempt of this call has stored it.
     return call.isUncertain === true && Buffer.compare(stored, block) === 0 ? undefined : stored;
   }
 
+  async matches(index: number, expected: ExpectedBlock): Promise<boolean> {
+    const { succeeded } = await this.#call(TRANSACTION, { compare: this.#isStored(index, expected), success: [] });
+    return succeeded === 1;
+  }
+
   async range(): Promise<BlockRange> {
-    const { kvs, count } = await this.#range({
-      key: this.#blockKey(0),
-      range_end: this.#blocksEnd,
-      limit: 1,
-      keys_only: true,
-    });
+    const { kvs, count } = await this.#range(this.#firstBlock);
     // Not by sorting in descending order: etcd then reads all blocks.
-    const first = kvs?.[0] === undefined ? 1 : indexOf(kvs[0]);
+    const first = kvs?.[0] === undefined ? 1 : numberOf(kvs[0]);
     return { first, last: first + (count ?? 0) - 1 };
   }
 
@@ -148,7 +148,8 @@ export class EtcdBlockStore implements BlockStore {
         const isLast = !isBehind && kvs.length === 0;
         isBehind = kvs.length === PAGE;
         if (!isLast) continue;
-        for await (const kv of this.#watch(next, header.revision, ending.signal)) {
+        const create_request = { ...this.#keys.blocks(next), start_revision: header.revision + 1, filters: [NODELETE] };
+        for await (const kv of this.#client.watch({ create_request }, ending.signal)) {
           yield bytesOf(kv);
           next++;
         }
@@ -164,66 +165,74 @@ export class EtcdBlockStore implements BlockStore {
   async truncate(before: number): Promise<void> {
     const { first, last } = await this.range();
     const end = Math.min(before, last);
-    let revision: number | undefined;
     for (let next = first; next < end;) {
       next = Math.min(next + REMOVED_AT_ONCE, end);
-      const blocks = { key: this.#blockKey(0), range_end: this.#blockKey(next) };
-      const { header } = await this.#call(DELETE_RANGE, blocks);
-      revision = header.revision;
+      await this.#call(DELETE_RANGE, this.#keys.blocks(0, next));
+      this.#compactor.schedule();
     }
-    if (revision !== undefined) await this.#compactLater(revision);
   }
 
   async put(name: string, value: Uint8Array): Promise<void> {
     checkSize('value', value);
-    const key = this.#valueKey(name);
+    const key = this.#keys.value(name);
     await this.#replace(key, { request_put: { key, value } });
   }
 
   async get(name: string): Promise<Uint8Array | undefined> {
-    const { kvs } = await this.#range({ key: this.#valueKey(name) });
+    const { kvs } = await this.#range({ key: this.#keys.value(name) });
     return kvs?.[0] && bytesOf(kvs[0]);
   }
 
   async list(prefix: string): Promise<readonly string[]> {
-    const start = this.#valueKey(prefix);
-    // '~' is above all characters of names.
-    const { kvs = [] } = await this.#range({ key: start, range_end: this.#valueKey(`${prefix}~`), keys_only: true });
-    return kvs.map(({ key }) => textOf(key).slice(this.#valueKey('').length));
+    const { kvs = [] } = await this.#range({ ...this.#keys.values(prefix), keys_only: true });
+    return kvs.map((kv) => keyOf(kv).slice(this.#keys.value('').length));
   }
 
   async delete(name: string): Promise<void> {
-    const key = this.#valueKey(name);
-    // A full database refuses this, and also the late puts that it is for.
-    await this.#call(PUT, { key: this.#removalKey }).catch(() => undefined);
+    const key = this.#keys.value(name);
+    await this.#call(PUT, { key: this.#keys.removal }).catch((error: unknown) => {
+      // A full database refuses this, and also the late puts that it is for.
+      if (!isFull(error)) throw error;
+    });
     await this.#replace(key, { request_delete_range: { key } });
+  }
+
+  onWarning(tell: (warning: MemoirError) => void): void {
+    this.#warnings.sendTo(tell);
   }
 
   close(): Promise<void> {
     this.#closing.abort();
-    for (const timer of this.#compactions) clearTimeout(timer);
-    this.#client.close();
-    return Promise.resolve();
+    return (this.#closed ??= this.#compactor.close().finally(() => this.#client.close()));
   }
 
   /** The transaction that stores a block if the one before it is the last one. */
-  #appending(index: number, block: Uint8Array): RequestOf<typeof TRANSACTION> {
-    const key = this.#blockKey(index);
+  #appending(index: number, block: Uint8Array, previous?: ExpectedBlock): RequestOf<typeof TRANSACTION> {
+    const key = this.#keys.block(index);
     const isAbsent = { target: VERSION, result: EQUAL, version: 0, key };
     const compare =
       index === 1
-        ? [{ ...isAbsent, range_end: this.#blocksEnd }] // otherwise it could come back after it was removed
-        : [isAbsent, { target: VERSION, result: GREATER, version: 0, key: this.#blockKey(index - 1) }];
-    const first = { key: this.#blockKey(0), range_end: this.#blocksEnd, limit: 1, keys_only: true };
+        ? [{ ...isAbsent, ...this.#keys.blocks(1) }] // otherwise it could come back after it was removed
+        : [isAbsent, ...this.#isStored(index - 1, previous)];
     return {
       compare,
       success: [{ request_put: { key, value: block } }],
-      failure: [{ request_range: { key } }, { request_range: first }],
+      failure: [{ request_range: { key } }, { request_range: this.#firstBlock }],
     };
   }
 
+  #isStored(index: number, expected?: ExpectedBlock): readonly Comparison[] {
+    const key = this.#keys.block(index);
+    if (expected !== undefined && expected.prefix.length > 0) return hasPrefix(key, expected.prefix);
+    return [{ target: VERSION, result: GREATER, version: 0, key }];
+  }
+
+  get #firstBlock(): RangeRequest {
+    return { ...this.#keys.blocks(), limit: 1, keys_only: true };
+  }
+
   async #find(index: number): Promise<Uint8Array | undefined> {
-    const { kvs } = await this.#range({ key: this.#blockKey(index) });
+    const { kvs } = await this.#range({ key: this.#keys.block(index) });
     return kvs?.[0] && bytesOf(kvs[0]);
   }
 
@@ -236,11 +245,11 @@ export class EtcdBlockStore implements BlockStore {
       const { kvs, header } = await this.#range({ key, keys_only: true });
       const compare = [
         { target: MOD, result: EQUAL, key, mod_revision: kvs?.[0]?.mod_revision ?? 0 },
-        { target: MOD, result: LESS, key: this.#removalKey, mod_revision: header.revision + 1 },
+        { target: MOD, result: LESS, key: this.#keys.removal, mod_revision: header.revision + 1 },
       ];
-      const { succeeded, header: written } = await this.#call(TRANSACTION, { compare, success: [write] });
+      const { succeeded } = await this.#call(TRANSACTION, { compare, success: [write] });
       if (succeeded !== 1) continue;
-      if (++this.#replaced % VALUES_PER_COMPACTION === 0) await this.#compactLater(written.revision);
+      if (kvs !== undefined) this.#compactor.schedule();
       return;
     }
   }
@@ -252,40 +261,11 @@ export class EtcdBlockStore implements BlockStore {
    * @throws `OffsetCompacted`
    */
   async #page(from: number, to?: number, call?: EtcdCall): Promise<RangeAnswer> {
-    const blocks =
-      to === undefined ? { range_end: this.#blocksEnd, limit: PAGE } : { range_end: this.#blockKey(to + 1) };
-    const answer = await this.#range({ key: this.#blockKey(from), ...blocks }, call);
+    const blocks = to === undefined ? { ...this.#keys.blocks(from), limit: PAGE } : this.#keys.blocks(from, to + 1);
+    const answer = await this.#range(blocks, call);
     const first = answer.kvs?.[0];
-    if (first !== undefined && indexOf(first) !== from) throw compacted(from, indexOf(first));
+    if (first !== undefined && numberOf(first) !== from) throw compacted(from, numberOf(first));
     return answer;
-  }
-
-  /** The blocks from an index on that are stored after a revision, as long as the watch lasts. */
-  async *#watch(from: number, revision: number, signal: AbortSignal): AsyncGenerator<KeyValue> {
-    const create_request = {
-      key: this.#blockKey(from),
-      range_end: this.#blocksEnd,
-      start_revision: revision + 1,
-      filters: [NODELETE],
-    };
-    for await (const { events = [], canceled } of this.#client.watch(WATCH, { create_request }, signal)) {
-      for (const { kv } of events) yield kv;
-      if (canceled === 1) return; // the revision was compacted
-    }
-  }
-
-  /** Lets etcd forget what was removed, when other programs no longer need the revisions until then. */
-  async #compactLater(revision: number): Promise<void> {
-    // If it fails, the next one does its work. It does if the revision is compacted already.
-    const compact = (): Promise<unknown> => this.#call(COMPACT, { revision }).catch(() => undefined);
-    if (this.#revisionsKeptMs === 0) return void (await compact());
-    if (this.#revisionsKeptMs > TIMER_MS_MAX) return;
-    const timer = setTimeout(() => {
-      this.#compactions.delete(timer);
-      void compact();
-    }, this.#revisionsKeptMs);
-    timer.unref();
-    this.#compactions.add(timer);
   }
 
   #range(request: RangeRequest, call?: EtcdCall): Promise<RangeAnswer> {
@@ -303,33 +283,10 @@ export class EtcdBlockStore implements BlockStore {
   /** @throws `StoreClosed` */
   #signal(): AbortSignal {
     const { signal } = this.#closing;
-    if (signal.aborted) throw new MemoirError('StoreClosed', `the connection of log ${this.#name} to etcd is closed`);
+    if (signal.aborted)
+      throw new MemoirError('StoreClosed', `the connection of log ${this.#keys.name} to etcd is closed`);
     return signal;
   }
-
-  #blockKey(index: number): string {
-    return `${this.#name}:block:${String(index).padStart(DIGITS, '0')}`;
-  }
-
-  get #blocksEnd(): string {
-    return `${this.#name}:block:~`;
-  }
-
-  #valueKey(name: string): string {
-    return `${this.#name}:value:${name}`;
-  }
-
-  get #removalKey(): string {
-    return `${this.#name}:removal`;
-  }
-}
-
-function textOf(key: Uint8Array): string {
-  return new TextDecoder().decode(key);
-}
-
-function indexOf({ key }: KeyValue): number {
-  return Number(textOf(key).slice(-DIGITS));
 }
 
 /** Not as a `Buffer`, whose methods differ. */
@@ -337,8 +294,24 @@ function bytesOf({ value }: KeyValue): Uint8Array {
   return value === undefined ? new Uint8Array() : new Uint8Array(value.buffer, value.byteOffset, value.length);
 }
 
-function codeOf(error: unknown): string | undefined {
-  return error instanceof MemoirError ? error.code : undefined;
+/** Whether an error says what blocks there are, which settles what has become of earlier attempts. */
+function isAboutBlocks(error: unknown): boolean {
+  return error instanceof MemoirError && (error.code === 'OffsetCompacted' || error.code === 'LineageChanged');
+}
+
+function outcomeUnknown(index: number, cause: unknown): MemoirError {
+  const message = `etcd did not say whether it has stored block ${index}: ${(cause as Error).message}`;
+  return new MemoirError('OutcomeUnknown', message, { cause });
+}
+
+function cannotFollow(index: number, previous?: ExpectedBlock): MemoirError {
+  if (previous === undefined)
+    return new MemoirError('LogRefused', `etcd has no block ${index - 1} for block ${index} to follow`);
+  return new MemoirError(
+    'LineageChanged',
+    `etcd has lost block ${index - 1}: it may have been restored from a backup`,
+    { reason: 'LogRewound' },
+  );
 }
 
 function missing(index: number, { first, last }: BlockRange): MemoirError {
@@ -356,9 +329,9 @@ function checkSize(what: string, { length }: Uint8Array): void {
   throw new MemoirError('LogRefused', `a ${what} of ${length} bytes exceeds etcd's limit of ${BYTES_MAX}`, fields);
 }
 
-function connect(options: EtcdOptions): EtcdClient {
+function connect(options: EtcdOptions, warn: (warning: MemoirError) => void): EtcdClient {
   try {
-    return new EtcdClient(options);
+    return new EtcdClient(options, warn);
   } catch (cause) {
     const message = `tls of EtcdBlockStore has a certificate or key that cannot be read: ${(cause as Error).message}`;
     throw new MemoirError('OptionInvalid', message, { path: 'tls', cause });

@@ -1,8 +1,9 @@
 import { Cancellation, onAbort, type Abort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { AUTHENTICATE, type EtcdMethod } from './etcd-api.js';
-import { GrpcClient, GrpcError, NotConnected, type EtcdTls, type GrpcCall } from './grpc-client.js';
+import { AUTHENTICATE, WATCH, type EtcdMethod, type KeyValue, type WatchRequest } from './etcd-api.js';
+import { isSignedOut, mayBeExecuted, refusalOf } from './etcd-errors.js';
+import { GrpcClient, GrpcError, type EtcdTls, type GrpcCall } from './grpc-client.js';
 
 /** How to reach etcd. */
 export interface EtcdConnection {
@@ -20,39 +21,43 @@ export interface EtcdConnection {
 export interface EtcdCall {
   /** Ends the call when it aborts. */
   readonly signal: AbortSignal;
-  /** Whether the call goes on until there is an answer, without a time limit. */
+  /** Whether the call goes on until there is an answer. At the time limit, there is a warning instead. */
   readonly isEndless?: boolean;
   /** Set if an attempt was not answered, and may have been executed or still be. */
   isUncertain?: boolean;
-  /** Set if etcd refused the call because its database is full. */
-  isFull?: boolean;
 }
 
 const TIMEOUT_MS = 30_000;
-/** The time limit of the first attempt. The second gets twice as much, and so on up to the maximum. */
+/** How long the first attempt may be silent. The second gets twice as much, and so on up to the maximum. */
 const ATTEMPT_MS = 2_000;
 const ATTEMPT_MS_MAX = 10_000;
 /** If the whole time limit is short, the first attempt gets this part of it, so that there is time for other nodes. */
 const ATTEMPT_PART = 1 / 4;
+/** An attempt gets more time for a large request, which may wait in buffers: enough for 4 Mbit/s at first. */
+const SENT_BYTES_PER_MS = 500;
+/** If other calls have received this much while an attempt has waited, its answer may be queued behind theirs. */
+const BUSY_BYTES = 2 ** 16;
 const RETRY_MS = 50;
 /** A watch without events is replaced after this time: its node may be paused, or cut off from the others. */
 const SILENCE_MS = 2_000;
-
-// https://github.com/grpc/grpc/blob/master/doc/statuscodes.md
-const RESOURCE_EXHAUSTED = 8;
-/** Invalid argument, not found, already exists, permission denied, failed precondition, out of range, unimplemented. */
-const FINAL_CODES = [3, 5, 6, 7, 9, 11, 12, 16];
+/** After this many failed watches in a row, there is a warning, and new blocks are read every `POLL_MS`. */
+const FAILED_WATCHES = 5;
+const POLL_MS = 500;
 
 /** Sends requests to etcd, to one node after the other until one answers. */
 export class EtcdClient {
   readonly #connection: EtcdConnection;
   readonly #grpc: GrpcClient;
   readonly #timeoutMs: number;
+  readonly #warn: (warning: MemoirError) => void;
   #node: number;
+  #receivedBytes = 0;
+  #failedWatches = 0;
   /** Undefined before the first call, and when it has expired. Empty if authentication is not enabled. */
   #token: string | undefined;
 
-  constructor(connection: EtcdConnection) {
+  constructor(connection: EtcdConnection, warn: (warning: MemoirError) => void) {
+    this.#warn = warn;
     this.#connection = connection;
     this.#grpc = new GrpcClient(connection.tls);
     this.#timeoutMs = connection.timeoutMs ?? TIMEOUT_MS;
@@ -62,52 +67,61 @@ export class EtcdClient {
   /** @throws (rejects) `LogRefused` if etcd refuses the request, or no node answers in time; `StoreClosed` */
   async call<Q extends object, A extends object>(method: EtcdMethod<Q, A>, request: Q, call: EtcdCall): Promise<A> {
     const bytes = method.request.encode(request);
-    const endsAt = call.isEndless === true ? Infinity : platform.elapsed() + this.#timeoutMs;
-    const firstMs = Math.min(ATTEMPT_MS, this.#timeoutMs * ATTEMPT_PART);
+    let endsAt = platform.elapsed() + this.#timeoutMs;
     let reason: Error | undefined;
     for (let attempt = 1; ; attempt++) {
       const node = this.#node;
-      const limitMs = Math.max(RETRY_MS, Math.min(firstMs * attempt, ATTEMPT_MS_MAX, endsAt - platform.elapsed()));
-      let failure: Error;
+      const limitMs = Math.max(RETRY_MS, Math.min(this.#attemptMs(attempt, bytes.length), endsAt - platform.elapsed()));
       try {
-        return method.answer.decode(await this.#send(method.path, bytes, call.signal, limitMs));
+        return method.answer.decode(await this.#send(method.path, bytes, call, { limitMs, endsAt }));
       } catch (error) {
         if (error instanceof MemoirError) throw error;
-        failure = error as Error;
-        if (failure instanceof GrpcError) this.#check(failure, bytes.length, call);
-        call.isUncertain ||= mayBeExecuted(failure);
+        const refusal = error instanceof GrpcError && !this.#mustSignIn(error) && refusalOf(error, bytes.length);
+        if (refusal instanceof MemoirError) throw refusal;
         if (call.signal.aborted) throw new MemoirError('StoreClosed', 'the connection to etcd was closed');
+        // The last attempt may have too little time for an answer. What an earlier one has found out says more.
+        if (reason === undefined || !(error instanceof NoAnswer)) reason = error as Error;
       }
-      // The last attempt may have too little time for an answer. What an earlier one has found out says more.
-      if (reason === undefined || !(failure instanceof NoAnswer)) reason = failure;
       // Unless another call that failed has already moved on.
       if (this.#node === node) this.#node++;
-      if (platform.elapsed() + RETRY_MS >= endsAt) throw this.#giveUp(reason);
+      if (platform.elapsed() + RETRY_MS >= endsAt) {
+        if (call.isEndless !== true) throw this.#giveUp(reason);
+        this.#warn(this.#giveUp(reason));
+        endsAt = Infinity;
+      }
       await platform.wait(RETRY_MS, call.signal);
     }
   }
 
   /**
-   * The results of a watch on one node, until it fails, is silent for a while, or the signal aborts. Never throws: what
-   * was missed has to be read again anyway.
+   * The keys that a watch on one node reports, until it fails, is silent for a while, or the signal aborts. Never
+   * throws: what was missed has to be read again anyway.
    */
-  async *watch<Q extends object, A extends object>(
-    { path, request, answer }: EtcdMethod<Q, A>,
-    body: Q,
-    signal: AbortSignal,
-  ): AsyncGenerator<A> {
+  async *watch(body: WatchRequest, signal: AbortSignal): AsyncGenerator<KeyValue> {
     if (signal.aborted) return;
     const ending = new Cancellation();
     const stopListening = onAbort(signal, () => ending.abort());
     const silence = setTimeout(() => ending.abort(), SILENCE_MS);
+    const request = WATCH.request.encode(body);
+    const call = {
+      url: this.#url,
+      path: WATCH.path,
+      request,
+      headers: this.#headers,
+      onProgress: this.#refreshing(silence),
+    };
     try {
-      const call = { url: this.#url, path, request: request.encode(body), headers: this.#headers, isEndless: true };
-      for await (const message of this.#grpc.call(call, ending)) {
-        yield answer.decode(message);
-        silence.refresh();
+      for await (const message of this.#grpc.call({ ...call, isEndless: true }, ending)) {
+        const { events = [], canceled, cancel_reason } = WATCH.answer.decode(message);
+        if (events.length > 0) this.#failedWatches = 0;
+        for (const { kv } of events) yield kv;
+        if (cancel_reason !== undefined) throw new Error(new TextDecoder().decode(cancel_reason));
+        if (canceled === 1) return;
       }
-    } catch {
-      if (!ending.aborted) await platform.wait(RETRY_MS, signal);
+      throw new Error('the watch was ended');
+    } catch (error) {
+      if (ending.aborted) this.#failedWatches = 0;
+      else await this.#afterFailedWatch(error as Error, signal);
     } finally {
       clearTimeout(silence);
       stopListening();
@@ -118,28 +132,60 @@ export class EtcdClient {
     this.#grpc.close();
   }
 
-  /** One attempt, on one node. */
-  async #send(path: string, request: Uint8Array, signal: AbortSignal, limitMs: number): Promise<Uint8Array> {
-    const url = this.#url;
+  #attemptMs(attempt: number, bytes: number): number {
+    const firstMs = Math.min(ATTEMPT_MS, this.#timeoutMs * ATTEMPT_PART);
+    return Math.min(firstMs * attempt, ATTEMPT_MS_MAX) + (attempt * bytes) / SENT_BYTES_PER_MS;
+  }
+
+  /** One attempt, on one node. It goes on as long as its answer keeps arriving, however slow the network is. */
+  async #send(path: string, request: Uint8Array, call: EtcdCall, { limitMs, endsAt }: Limits): Promise<Uint8Array> {
+    const { signal } = call;
     const ending = new Cancellation();
     const stopListening = onAbort(signal, () => ending.abort());
-    const timer = setTimeout(() => ending.abort(), limitMs);
+    let received = this.#receivedBytes;
+    const timer = setTimeout(() => {
+      if (this.#receivedBytes - received >= BUSY_BYTES && platform.elapsed() < endsAt) timer.refresh();
+      else ending.abort();
+      received = this.#receivedBytes;
+    }, limitMs);
+    const target = { url: this.#url, onProgress: this.#refreshing(timer) };
     let token: string | undefined;
+    let isSent = false;
     try {
       if (signal.aborted) ending.abort();
-      if (this.#token === undefined && this.#connection.username !== undefined) await this.#signIn(url, ending);
+      if (this.#token === undefined && this.#connection.username !== undefined) await this.#signIn(target, ending);
       token = this.#token;
-      return await this.#answer({ url, path, request, headers: this.#headers }, ending);
+      isSent = true;
+      return await this.#answer({ ...target, path, request, headers: this.#headers }, ending);
     } catch (error) {
+      call.isUncertain ||= isSent && mayBeExecuted(error);
       // Another call may have signed in again since.
-      if (this.#isSignedOut(error) && this.#token === token) this.#token = undefined;
+      if (this.#mustSignIn(error) && this.#token === token) this.#token = undefined;
       if (signal.aborted || error instanceof GrpcError) throw error;
-      this.#grpc.disconnect(url);
+      this.#grpc.disconnect(target.url);
       throw ending.aborted ? new NoAnswer(`no answer within ${Math.round(limitMs)} ms`) : error;
     } finally {
       clearTimeout(timer);
       stopListening();
     }
+  }
+
+  /** Restarts a timer whenever a call sends or receives something. */
+  #refreshing(timer: NodeJS.Timeout): GrpcCall['onProgress'] {
+    return (bytes) => {
+      this.#receivedBytes += bytes;
+      timer.refresh();
+    };
+  }
+
+  /** Single watches fail when a node does, or a token expires. */
+  async #afterFailedWatch(cause: Error, signal: Abort): Promise<void> {
+    if (++this.#failedWatches < FAILED_WATCHES) return platform.wait(RETRY_MS, signal);
+    const message = `etcd refuses to watch the log (${cause.message}), so new blocks are read every ${POLL_MS} ms`;
+    this.#warn(
+      new MemoirError('LogRefused', `${message}: check the user's role, and any proxy before etcd`, { cause }),
+    );
+    return platform.wait(POLL_MS, signal);
   }
 
   async #answer(call: GrpcCall, signal: Abort): Promise<Uint8Array> {
@@ -150,12 +196,12 @@ export class EtcdClient {
   }
 
   /** https://etcd.io/docs/v3.4/learning/design-auth-v3/ */
-  async #signIn(url: string, signal: Abort): Promise<void> {
+  async #signIn(target: Pick<GrpcCall, 'url' | 'onProgress'>, signal: Abort): Promise<void> {
     const { username = '', password = '' } = this.#connection;
     const { path, request, answer } = AUTHENTICATE;
     const body = request.encode({ name: username, password });
     try {
-      const { token } = answer.decode(await this.#answer({ url, path, request: body, headers: {} }, signal));
+      const { token } = answer.decode(await this.#answer({ ...target, path, request: body, headers: {} }, signal));
       this.#token = new TextDecoder().decode(token);
     } catch (error) {
       // So that programs can be configured before an operator enables it, as etcd's own client allows.
@@ -164,10 +210,8 @@ export class EtcdClient {
     }
   }
 
-  /** Whether a token has expired, or users have changed since it was given. */
-  #isSignedOut(error: unknown): boolean {
-    const isRefused = error instanceof GrpcError && this.#connection.username !== undefined;
-    return isRefused && /invalid auth token|auth store is old|user name is empty/.test(error.message);
+  #mustSignIn(error: unknown): boolean {
+    return this.#connection.username !== undefined && isSignedOut(error);
   }
 
   get #url(): string {
@@ -179,27 +223,6 @@ export class EtcdClient {
     return this.#token === undefined || this.#token === '' ? {} : { token: this.#token };
   }
 
-  /** @throws `LogRefused` if there is no point in repeating the request */
-  #check(error: GrpcError, bytes: number, call: Pick<EtcdCall, 'isFull'>): void {
-    if (this.#isSignedOut(error)) return;
-    const { code, message } = error;
-    if (message.includes('space exceeded')) {
-      call.isFull = true;
-      // https://etcd.io/docs/v3.4/op-guide/maintenance/#space-quota
-      const advice =
-        'remove old blocks, compact the history, defragment each node and disarm the alarm ' +
-        '(etcdctl compact, defrag, alarm disarm), or raise --quota-backend-bytes';
-      throw new MemoirError('LogRefused', `the database of etcd is full: ${advice}`);
-    }
-    if (/too large|larger than max/.test(message))
-      throw new MemoirError(
-        'LogRefused',
-        `a request of ${bytes} bytes is too large for etcd (${message}): raise its --max-request-bytes`,
-        { actual: bytes },
-      );
-    if (FINAL_CODES.includes(code)) throw new MemoirError('LogRefused', `etcd refused a request: ${message}`);
-  }
-
   #giveUp(cause: Error): MemoirError {
     const { endpoints } = this.#connection;
     const message = `etcd did not answer within ${this.#timeoutMs} ms at ${endpoints.join(', ')} (${cause.message})`;
@@ -207,11 +230,11 @@ export class EtcdClient {
   }
 }
 
-class NoAnswer extends Error {}
-
-/** Whether a failed attempt may have been executed, or still be. */
-function mayBeExecuted(failure: Error): boolean {
-  // Refused before it was proposed to the other nodes.
-  if (failure instanceof GrpcError) return failure.code !== RESOURCE_EXHAUSTED;
-  return !(failure instanceof NotConnected);
+interface Limits {
+  /** How long an attempt may be silent. */
+  readonly limitMs: number;
+  /** When the call is given up, by `platform.elapsed`. */
+  readonly endsAt: number;
 }
+
+class NoAnswer extends Error {}

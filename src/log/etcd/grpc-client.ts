@@ -1,4 +1,10 @@
-import { connect, constants, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
+import {
+  connect,
+  constants,
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  type IncomingHttpHeaders,
+} from 'node:http2';
 import { createSecureContext, type SecureContext } from 'node:tls';
 
 import { messageOf } from '../../platform/error-message.js';
@@ -21,6 +27,8 @@ export interface GrpcCall {
   readonly headers: Readonly<Record<string, string>>;
   /** Whether the server ends the call, and not the end of the request. */
   readonly isEndless?: boolean;
+  /** Called when a part of the request was sent, or one of the answer has arrived, with the bytes received. */
+  readonly onProgress: (bytes: number) => void;
 }
 
 /** An error answer; `code` is that of https://github.com/grpc/grpc/blob/master/doc/statuscodes.md. */
@@ -49,6 +57,8 @@ const MEANINGS: Readonly<Record<string, string>> = {
 
 /** A message follows a byte that says whether it is compressed, and its length in four bytes. */
 const PREFIX_BYTES = 5;
+/** A request is sent in parts of this size, to see whether it gets ahead. */
+const PART_BYTES = 2 ** 17;
 /** What a server may send before it is acknowledged. Node's default, 64 KiB, slows down large answers. */
 const WINDOW_BYTES = 2 ** 22;
 /** The limit of what a connection buffers, in MB. Node refuses further calls at 10. */
@@ -78,7 +88,8 @@ export class GrpcClient {
    *
    * @throws `GrpcError`, `NotConnected`, and other errors of the connection, also when the signal aborts
    */
-  async *call({ url, path, request, headers, isEndless }: GrpcCall, signal: Abort): AsyncGenerator<Buffer> {
+  async *call(call: GrpcCall, signal: Abort): AsyncGenerator<Buffer> {
+    const { url, path, headers, onProgress } = call;
     // Signals do not tell new listeners.
     if (signal.aborted) throw new NotConnected('the call was canceled');
     const stream = this.#connect(url).request({
@@ -91,12 +102,9 @@ export class GrpcClient {
     stream.on('response', (received) => void (status = received));
     stream.on('trailers', (received) => void (status = received));
     stream.on('error', () => undefined); // nobody may be reading when the signal aborts
-    const prefix = Buffer.alloc(PREFIX_BYTES);
-    prefix.writeUInt32BE(request.length, 1);
-    stream.write(Buffer.concat([prefix, request]));
-    if (isEndless !== true) stream.end();
+    send(stream, call);
     try {
-      yield* messagesOf(stream);
+      yield* messagesOf(stream, onProgress);
     } catch (error) {
       throw explained(error as Error);
     } finally {
@@ -135,6 +143,20 @@ export class GrpcClient {
   }
 }
 
+function send(stream: ClientHttp2Stream, { request, isEndless, onProgress }: GrpcCall): void {
+  const prefix = Buffer.alloc(PREFIX_BYTES);
+  prefix.writeUInt32BE(request.length, 1);
+  const write = (bytes: Buffer): void => {
+    if (bytes.length <= PART_BYTES) return void (isEndless === true ? stream.write(bytes) : stream.end(bytes));
+    stream.write(bytes.subarray(0, PART_BYTES), () => {
+      if (stream.closed) return;
+      onProgress(0);
+      write(bytes.subarray(PART_BYTES));
+    });
+  };
+  write(Buffer.concat([prefix, request]));
+}
+
 /** @throws `GrpcError`, or another error if there is no status */
 function checkStatus({ ':status': http, 'grpc-status': code, 'grpc-message': message }: IncomingHttpHeaders): void {
   if (code === '0') return;
@@ -165,11 +187,12 @@ function meaningOf(error: NodeJS.ErrnoException): string {
   return MEANINGS[error.code ?? ''] ?? messageOf(error);
 }
 
-async function* messagesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+async function* messagesOf(chunks: AsyncIterable<Buffer>, onProgress: GrpcCall['onProgress']): AsyncGenerator<Buffer> {
   let received: Buffer[] = [];
   let size = 0;
   let needed = PREFIX_BYTES;
   for await (const chunk of chunks) {
+    onProgress(chunk.length);
     received.push(chunk);
     size += chunk.length;
     while (size >= needed) {

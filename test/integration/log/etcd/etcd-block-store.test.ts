@@ -1,4 +1,4 @@
-import { afterAll, beforeAll } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { EtcdBlockStore } from '../../../../src/log/etcd/etcd-block-store.js';
 import { askEtcd } from '../../../support/ask-etcd.js';
@@ -24,6 +24,18 @@ const database: BlockDatabase = {
 };
 
 blockStoreContract('etcd', () => Promise.resolve(database));
+
+it('compares the first bytes of a block, also the lowest and the highest ones', async () => {
+  const store = await database.open('prefixes');
+  onTestFinished(() => store.close());
+  const blocks = [[0], [0, 0], [0, 255], [0, 255, 255], [1], [1, 0], [1, 0, 7], [254, 255], [255], [255, 255]];
+  for (const [i, block] of blocks.entries()) {
+    await store.append(i + 1, Uint8Array.from(block));
+    const found = await Promise.all(blocks.map((prefix) => store.matches!(i + 1, { prefix: Uint8Array.from(prefix) })));
+    expect(found).toEqual(blocks.map((prefix) => prefix.every((byte, at) => byte === block[at])));
+  }
+});
+
 lostConnections({
   cluster: () => cluster,
   open: (name, { port }) => Promise.resolve(new EtcdBlockStore({ name, endpoints: [`http://127.0.0.1:${port}`] })),

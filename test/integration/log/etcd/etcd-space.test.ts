@@ -11,22 +11,10 @@ async function start(options?: ClusterOptions): Promise<DatabaseCluster> {
   return cluster;
 }
 
-function open(cluster: DatabaseCluster, revisionsKeptMs?: number): EtcdBlockStore {
-  const options = { name: 'log', endpoints: cluster.urls, ...(revisionsKeptMs !== undefined && { revisionsKeptMs }) };
-  const store = new EtcdBlockStore(options);
+function open(cluster: DatabaseCluster): EtcdBlockStore {
+  const store = new EtcdBlockStore({ name: 'log', endpoints: cluster.urls, revisionsKeptMs: Infinity });
   onTestFinished(() => store.close());
   return store;
-}
-
-/** Whether etcd still has its history since the first revision. */
-async function hasHistory({ urls }: DatabaseCluster): Promise<boolean> {
-  return askEtcd(urls[0]!, 'kv/range', { key: 'YQ==', revision: '1' }).then(
-    () => true,
-    (error: Error) => {
-      expect(error.message).toContain('required revision has been compacted');
-      return false;
-    },
-  );
 }
 
 /** Removes the history of etcd up to now. */
@@ -61,26 +49,6 @@ it('refuses blocks while the database is full, and goes on when an operator has 
 
   expect(await store.append(last + 1, block)).toBe(undefined);
   expect(await store.range()).toEqual({ first: last, last: last + 1 });
-});
-
-it('compacts the history of etcd after the given time', async () => {
-  const cluster = await start();
-  const store = open(cluster, 500);
-  await fill(store, 5);
-  await store.truncate(5);
-  expect(await hasHistory(cluster)).toBe(true);
-  await expect.poll(() => hasHistory(cluster), { timeout: 10_000 }).toBe(false);
-});
-
-it('compacts the history of etcd when many values were replaced', async () => {
-  const cluster = await start();
-  const store = open(cluster, 0);
-  const replace = async (name: string): Promise<void> => {
-    for (let i = 0; i < 50; i++) await store.put(name, bytesOf('heartbeat'));
-  };
-  const names = Array.from({ length: 20 }, (_, i) => `heartbeats/${i}`);
-  await Promise.all(names.map(replace));
-  expect(await hasHistory(cluster)).toBe(false);
 });
 
 it('follows without a gap when the history of etcd is compacted meanwhile', async () => {
