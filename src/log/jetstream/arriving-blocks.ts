@@ -41,6 +41,11 @@ export class ArrivingBlocks {
     this.#blocks.delete(this.#next++);
   }
 
+  /** Forgets the blocks that have arrived, unless the next one is among them. */
+  dropAfterGap(): void {
+    if (!this.#blocks.has(this.#next)) this.#blocks.clear();
+  }
+
   /** Resolves when a block arrives, or the signal aborts. If none does in time, some may have been missed. */
   async wait(ms: number, signal: Abort): Promise<void> {
     await new Promise<void>((resolve) => {

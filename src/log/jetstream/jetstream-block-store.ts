@@ -1,46 +1,46 @@
 import { setMaxListeners } from 'node:events';
 
-import {
-  DiscardPolicy,
-  JetStreamApiError,
-  RetentionPolicy,
-  StorageType,
-  type StoredMsg,
-  type StreamConfig,
-} from '@nats-io/jetstream';
-
 import { onAbort } from '../../platform/abort.js';
-import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
-import type { BlockRange, BlockStore } from '../blocks/block-store.js';
+import type { BlockRange, BlockStore, ExpectedBlock } from '../blocks/block-store.js';
+import { Warnings } from '../blocks/warnings.js';
 import { ArrivingBlocks } from './arriving-blocks.js';
-import { NatsClient, NO_STREAM, WRONG_LAST_SEQUENCE, type NatsCall, type NatsOptions } from './nats-client.js';
+import { BlockSubscription } from './block-subscription.js';
+import { checkJetStreamOptions, type JetStreamOptions } from './jetstream-options.js';
+import { LogStream } from './log-stream.js';
+import { NatsClient, type NatsCall } from './nats-client.js';
+import { isFull } from './nats-errors.js';
+import { SAFE_SETTINGS, type WantedSettings } from './stream-settings.js';
 
-export interface JetStreamOptions extends NatsOptions {
-  /**
-   * The name of the log, of letters, digits, `-` and `_`. Its streams are `memoir_<name>_blocks` and
-   * `memoir_<name>_values`, its subjects start with `memoir.<name>.`.
-   */
+interface Parts {
   readonly name: string;
-  /** How many servers store each block, if the log is new: 1, 3 or 5; 3 by default. */
-  readonly replicas?: number;
-  /**
-   * The size limit of each of its two streams in bytes, if the log is new; unlimited by default. JetStream reserves the
-   * space. Set it: a log that fills the storage of the servers (`max_file_store`) stops until they have more, and not
-   * even old blocks can be removed.
-   */
-  readonly streamBytesMax?: number;
+  readonly client: NatsClient;
+  readonly blocks: LogStream;
+  readonly values: LogStream;
+  readonly warnings: Warnings;
 }
 
-export const JETSTREAM_OPTIONS = ['name', 'servers', 'connection', 'timeoutMs', 'replicas', 'streamBytesMax'];
+/** A block that the stream had at a time. */
+interface SeenBlock {
+  readonly index: number;
+  readonly block: Uint8Array;
+  /** When the request was sent, by `platform.elapsed`. */
+  readonly at: number;
+  /** Aborts when its connection is lost. */
+  readonly lost: AbortSignal;
+}
+
 /** Part of a message's size limit that its headers need: ours when it is sent, those of JetStream when it is read. */
 const HEADER_BYTES = 1_024;
-/** Blocks requested at the same time. */
-const REQUESTS = 32;
 const RETRY_MS = 50;
 /** A follower without new blocks checks after this time whether it has missed some. */
 const SILENCE_MS = 1_000;
+/** For this time after a block was seen, the next one is appended without another look at it. */
+const SEEN_MS = 250;
+/** How long a replicated stream must lack a block for it to be lost: a server that was the leader may still answer. */
+const MISSING_MS = 5_000;
 
 /**
  * Stores blocks in a stream of NATS JetStream 2.9 or later, where the sequence number of a message is the index of its
@@ -59,67 +59,73 @@ export class JetStreamBlockStore implements BlockStore {
   readonly isLinearizable = false;
   readonly #client: NatsClient;
   readonly #name: string;
+  readonly #blocks: LogStream;
+  readonly #values: LogStream;
+  readonly #warnings: Warnings;
   readonly #closing = new AbortController();
   readonly #puts = new SerialQueue();
+  #seen: SeenBlock | undefined;
+  /** The last block of the stream, as `matches` has read it. */
+  #compared: { readonly index: number; readonly storedAt: string; readonly block: Uint8Array | undefined } | undefined;
 
-  private constructor(client: NatsClient, name: string) {
-    this.#client = client;
+  private constructor({ name, client, blocks, values, warnings }: Parts) {
     this.#name = name;
-    this.bytesMax = client.messageBytesMax - HEADER_BYTES;
+    this.#client = client;
+    this.#blocks = blocks;
+    this.#values = values;
+    this.#warnings = warnings;
+    this.bytesMax = Math.min(client.payloadBytesMax, blocks.messageBytesMax, values.messageBytesMax) - HEADER_BYTES;
   }
 
   /** Connects to JetStream, and creates missing streams. @throws (rejects) `OptionInvalid`, `LogRefused` */
   static async open(options: JetStreamOptions): Promise<JetStreamBlockStore> {
     checkJetStreamOptions(options);
-    const { name, replicas = 3, streamBytesMax = -1 } = options;
-    const client = await NatsClient.connect(options);
-    const store = new JetStreamBlockStore(client, name);
+    const { name, replicas, streamBytesMax = -1 } = options;
+    const warnings = new Warnings();
+    const client = await NatsClient.connect(options, warnings.add);
+    const open = (own: WantedSettings): Promise<LogStream> => {
+      const wanted = { ...SAFE_SETTINGS, num_replicas: replicas ?? 3, max_bytes: streamBytesMax, ...own };
+      return LogStream.open({ client, wanted, replicas, warn: warnings.add });
+    };
     try {
-      // A full stream must refuse new messages instead of removing old ones.
-      const common = {
-        num_replicas: replicas,
-        storage: StorageType.File,
-        retention: RetentionPolicy.Limits,
-        discard: DiscardPolicy.New,
-        max_bytes: streamBytesMax,
-      };
-      const republish = { src: store.#blockSubject, dest: store.#arrivalSubject };
-      const blocks = { name: store.#blocks, subjects: [store.#blockSubject], republish };
-      const values = { name: store.#values, subjects: [store.#valueSubject('*')], max_msgs_per_subject: 1 };
-      for (const config of [blocks, values]) await createStream(client, { ...common, ...config });
-      return store;
+      const republish = { src: subjectOf(name, 'blocks'), dest: subjectOf(name, 'stored') };
+      const blocks = await open({ name: `memoir_${name}_blocks`, subjects: [republish.src], republish });
+      const subjects = [subjectOf(name, 'values.*')];
+      const values = await open({ name: `memoir_${name}_values`, subjects, max_msgs_per_subject: 1 });
+      return new JetStreamBlockStore({ name, client, blocks, values, warnings });
     } catch (error) {
       await client.close();
       throw error;
     }
   }
 
-  async append(index: number, block: Uint8Array): Promise<Uint8Array | undefined> {
+  async append(index: number, block: Uint8Array, previous?: ExpectedBlock): Promise<Uint8Array | undefined> {
     this.#checkSize('block', block);
     const call = this.#client.newCall();
+    let stored: Uint8Array | undefined;
     try {
-      for (;;) {
-        if (await this.#publish(this.#blockSubject, block, index - 1, call)) return undefined;
-        const stored = await this.#read(index, call);
-        // An unanswered attempt of this call has stored it.
-        if (stored !== undefined) return call.isUncertain === true && areEqual(stored, block) ? undefined : stored;
-        const { first, last } = await this.#range(call);
-        if (index < first) throw compacted(index, first);
-        // There is a gap, or a server answers that was the leader.
-        if (platform.elapsed() > call.endsAt!)
-          throw new MemoirError('LogRefused', `block ${index} cannot follow block ${last}, the last one in JetStream`);
-        await platform.wait(RETRY_MS, this.#closing.signal);
-      }
+      await this.#blocks.checkWritable(call);
+      stored = await this.#append(index, block, previous, call);
     } catch (cause) {
-      if (!(cause instanceof MemoirError) || cause.code === 'OffsetCompacted') throw cause;
+      if (!(cause instanceof MemoirError) || ['OffsetCompacted', 'LineageChanged'].includes(cause.code)) throw cause;
       // JetStream refuses a block for lack of space without a look at the others: an earlier append may have stored it.
-      if (call.isFull === true) {
-        const stored = await this.#read(index).catch(() => void (call.isUncertain = true));
-        if (stored !== undefined) return call.isUncertain === true && areEqual(stored, block) ? undefined : stored;
-      }
-      if (call.isUncertain !== true) throw cause;
-      throw new MemoirError('OutcomeUnknown', `JetStream did not say whether it has stored block ${index}`, { cause });
+      if (isFull(cause)) stored = await this.#read(index).catch(() => void (call.isUncertain = true));
+      if (stored === undefined) throw call.isUncertain === true ? outcomeUnknown(index, cause) : cause;
     }
+    // An unanswered attempt of this call has stored it.
+    return call.isUncertain === true && stored !== undefined && Buffer.compare(stored, block) === 0
+      ? undefined
+      : stored;
+  }
+
+  async matches(index: number, expected: ExpectedBlock): Promise<boolean> {
+    const { last_seq, last_ts: storedAt } = await this.#blocks.state();
+    if (index !== last_seq) return isExpected(await this.#read(index), expected);
+    // An idle store asks every second, and the block may be large.
+    let compared = this.#compared;
+    if (compared?.block === undefined || compared.index !== index || compared.storedAt !== storedAt)
+      this.#compared = compared = { index, storedAt, block: await this.#read(index) };
+    return isExpected(compared.block, expected);
   }
 
   async range(): Promise<BlockRange> {
@@ -142,12 +148,11 @@ export class JetStreamBlockStore implements BlockStore {
     if (signal.aborted || this.#closing.signal.aborted) end();
     setMaxListeners(0, ending.signal); // one for each request
     const arriving = new ArrivingBlocks(from);
-    const subscription = this.#client.subscribe(this.#arrivalSubject, {
-      callback: (_error, { headers, data }) =>
-        arriving.add(Number(headers?.get('Nats-Sequence')), new Uint8Array(data)),
-    });
+    const subject = subjectOf(this.#name, 'stored');
+    const subscription = new BlockSubscription({ client: this.#client, subject, arriving, warn: this.#warnings.add });
     try {
       while (!ending.signal.aborted) {
+        subscription.renew();
         const block = arriving.take();
         if (block !== undefined) yield block;
         else if (arriving.isBehind) yield* this.#catchUp(arriving, ending.signal);
@@ -157,7 +162,7 @@ export class JetStreamBlockStore implements BlockStore {
       if (!ending.signal.aborted) throw error;
     } finally {
       for (const stop of stopListening) stop();
-      subscription.unsubscribe();
+      subscription.close();
     }
   }
 
@@ -165,37 +170,44 @@ export class JetStreamBlockStore implements BlockStore {
     const { first, last } = await this.#range();
     const seq = Math.min(before, last);
     // A purge up to sequence 0 or 1 removes everything.
-    if (seq > first) await this.#client.ask(() => this.#client.streams.purge(this.#blocks, { seq }));
+    if (seq > first) await this.#client.ask((streams) => streams.purge(this.#blocks.name, { seq }));
   }
 
   async put(name: string, value: Uint8Array): Promise<void> {
     this.#checkSize('value', value);
     const call = this.#client.newCall();
-    const subject = this.#valueSubject(encode(name));
-    // An attempt that arrives late must not undo a newer write, and finds another last message.
+    const subject = this.#valueSubject(name);
     await this.#puts.run(async () => {
-      while (!(await this.#publish(subject, value, await this.#lastValue(call), call)))
+      for (;;) {
+        // An attempt that arrives late must not undo a newer write, and finds another last message.
+        const { last_seq: lastSequence } = await this.#values.state(call);
+        await this.#values.checkWritable(call);
+        if (await this.#client.publish({ subject, data: value, lastSequence }, call)) return;
         await platform.wait(Math.random() * RETRY_MS);
+      }
     });
   }
 
   async get(name: string): Promise<Uint8Array | undefined> {
-    const last_by_subj = this.#valueSubject(encode(name));
-    return dataOf(await this.#client.ask(() => this.#client.streams.getMessage(this.#values, { last_by_subj })));
+    return this.#client.read(this.#values.name, { last_by_subj: this.#valueSubject(name) });
   }
 
   async list(prefix: string): Promise<readonly string[]> {
-    const filter = { subjects_filter: this.#valueSubject('*') };
-    const { state } = await this.#client.ask(() => this.#client.streams.info(this.#values, filter));
+    const subjects_filter = subjectOf(this.#name, 'values.*');
+    const { state } = await this.#client.ask((streams) => streams.info(this.#values.name, { subjects_filter }));
     const names = Object.keys(state.subjects ?? {}).map((subject) => decode(subject.split('.').at(-1)!));
     return names.filter((name) => name.startsWith(prefix)).sort();
   }
 
   async delete(name: string): Promise<void> {
     // A purge that arrives late must not remove a newer value.
-    const seq = (await this.#lastValue()) + 1;
-    const filter = this.#valueSubject(encode(name));
-    await this.#client.ask(() => this.#client.streams.purge(this.#values, { filter, seq }));
+    const seq = (await this.#values.state()).last_seq + 1;
+    const filter = this.#valueSubject(name);
+    await this.#client.ask((streams) => streams.purge(this.#values.name, { filter, seq }));
+  }
+
+  onWarning(tell: (warning: MemoirError) => void): void {
+    this.#warnings.sendTo(tell);
   }
 
   async close(): Promise<void> {
@@ -203,28 +215,57 @@ export class JetStreamBlockStore implements BlockStore {
     await this.#client.close();
   }
 
-  /** Returns whether a message was stored: only if `last` is the sequence of the last one in its stream. */
-  #publish(subject: string, data: Uint8Array, last: number, call: NatsCall): Promise<boolean> {
-    const isStored = async (): Promise<boolean> => {
-      try {
-        await this.#client.publish(subject, data, { expect: { lastSequence: last } });
-        return true;
-      } catch (error) {
-        if (codeOf(error) === WRONG_LAST_SEQUENCE) return false;
-        throw error;
+  /** Returns undefined if JetStream acknowledges the block, otherwise the one that is at its index. */
+  async #append(
+    index: number,
+    block: Uint8Array,
+    previous: ExpectedBlock | undefined,
+    call: Required<Pick<NatsCall, 'signal' | 'endsAt'>>,
+  ): Promise<Uint8Array | undefined> {
+    const mayBeSent = async (): Promise<boolean> =>
+      previous === undefined || index === 1 || isExpected(await this.#recent(index - 1, call), previous);
+    const publication = { subject: subjectOf(this.#name, 'blocks'), data: block, lastSequence: index - 1, mayBeSent };
+    let missingAt: number | undefined;
+    for (;;) {
+      const seen = { index, block, at: platform.elapsed(), lost: this.#client.lost };
+      if (await this.#client.publish(publication, call)) return void (this.#seen = seen);
+      this.#seen = undefined;
+      const stored = await this.#read(index, call);
+      if (stored !== undefined) return stored;
+      const { first, last } = await this.#range(call);
+      if (index < first) throw compacted(index, first);
+      if (previous !== undefined) {
+        const before = await this.#read(index - 1, call);
+        missingAt = before === undefined ? (missingAt ?? platform.elapsed()) : undefined;
+        if (missingAt === undefined ? !isExpected(before, previous) : this.#isLostSince(missingAt))
+          throw lost(index - 1);
       }
-    };
-    return this.#client.ask(isStored, call);
+      // There is a gap, or a server answers that was the leader.
+      if (platform.elapsed() > call.endsAt)
+        throw new MemoirError('LogRefused', `block ${index} cannot follow block ${last}, the last one in JetStream`);
+      await platform.wait(RETRY_MS, this.#closing.signal);
+    }
+  }
+
+  #isLostSince(missingAt: number): boolean {
+    const limitMs = this.#blocks.isReplicated ? Math.min(MISSING_MS, this.#client.timeoutMs / 2) : 0;
+    return platform.elapsed() - missingAt >= limitMs;
+  }
+
+  /**
+   * A block as the stream had it a moment ago. JetStream cannot compare it when it stores the next one: servers forget
+   * the id for `Nats-Expected-Last-Msg-Id` when they restart (https://github.com/nats-io/nats-server/pull/8564), so
+   * replicas could decide differently. But losing a block takes a restart or an election, which takes longer.
+   */
+  async #recent(index: number, call: NatsCall): Promise<Uint8Array | undefined> {
+    const seen = this.#seen;
+    const isRecent = seen?.index === index && !seen.lost.aborted && platform.elapsed() - seen.at < SEEN_MS;
+    return isRecent ? seen.block : this.#read(index, call);
   }
 
   async #range(call?: NatsCall): Promise<BlockRange> {
-    const { state } = await this.#client.ask(() => this.#client.streams.info(this.#blocks), call);
-    return { first: Math.max(1, state.first_seq), last: state.last_seq };
-  }
-
-  async #lastValue(call?: NatsCall): Promise<number> {
-    const { state } = await this.#client.ask(() => this.#client.streams.info(this.#values), call);
-    return state.last_seq;
+    const { first_seq, last_seq } = await this.#blocks.state(call);
+    return { first: Math.max(1, first_seq), last: last_seq };
   }
 
   /** The blocks that a follower has missed, as far as it reads on without a pause. */
@@ -232,17 +273,22 @@ export class JetStreamBlockStore implements BlockStore {
     arriving.isBehind = false;
     const { first, last } = await this.#range({ signal });
     if (arriving.next < first) throw compacted(arriving.next, first);
+    // Blocks that the stream does not have must not make the follower ask again at once.
+    if (arriving.next > last) arriving.dropAfterGap();
     for await (const block of this.#stored(arriving.next, last, { signal })) {
       arriving.skip();
       yield block;
     }
   }
 
-  /** Blocks that exist, or have existed. */
+  /**
+   * Blocks that exist, or have existed. Not by the library's ordered consumer: that needs permission to create
+   * consumers, counts against `max_consumers`, and may be placed on a replica that lags behind.
+   */
   async *#stored(from: number, to: number, call?: NatsCall): AsyncGenerator<Uint8Array> {
     const coming: Promise<Uint8Array>[] = [];
     for (let next = from, requested = from; next <= to; next++) {
-      for (; requested <= to && requested < next + REQUESTS; requested++) {
+      for (; requested <= to && requested < next + this.#client.readsMax; requested++) {
         const block = this.#existing(requested, call);
         block.catch(() => undefined); // reported when it is its turn
         coming.push(block);
@@ -252,13 +298,16 @@ export class JetStreamBlockStore implements BlockStore {
   }
 
   async #existing(index: number, call: NatsCall = this.#client.newCall()): Promise<Uint8Array> {
-    for (;;) {
+    for (let endsAt = call.endsAt; ;) {
       const block = await this.#read(index, call);
       if (block !== undefined) return block;
       const { first, last } = await this.#range(call);
       if (index < first) throw compacted(index, first);
-      if (platform.elapsed() > (call.endsAt ?? Infinity))
-        throw new MemoirError('LogRefused', `JetStream has no block ${index}; the last is ${last}`);
+      if (platform.elapsed() > (endsAt ??= this.#client.newCall().endsAt))
+        throw new MemoirError(
+          'LogRefused',
+          `JetStream has lost block ${index}, or it was deleted; the last is ${last}`,
+        );
       await platform.wait(RETRY_MS, call.signal);
     }
   }
@@ -268,62 +317,30 @@ export class JetStreamBlockStore implements BlockStore {
    * cut off, until the others notice after minutes.
    */
   async #read(seq: number, call?: NatsCall): Promise<Uint8Array | undefined> {
-    return dataOf(await this.#client.ask(() => this.#client.streams.getMessage(this.#blocks, { seq }), call));
+    return this.#client.read(this.#blocks.name, { seq }, call);
   }
 
   #checkSize(what: string, { length }: Uint8Array): void {
     const limit = this.bytesMax;
     if (length <= limit) return;
     const message = `a ${what} of ${length} bytes exceeds the limit of ${limit}: raise max_payload of the NATS servers`;
-    throw new MemoirError('LogRefused', message, { limit, actual: length });
+    throw new MemoirError('LogRefused', `${message}, and max_msg_size of the streams if it is set`, {
+      limit,
+      actual: length,
+    });
   }
 
-  get #blocks(): string {
-    return `memoir_${this.#name}_blocks`;
-  }
-
-  get #values(): string {
-    return `memoir_${this.#name}_values`;
-  }
-
-  get #blockSubject(): string {
-    return `memoir.${this.#name}.blocks`;
-  }
-
-  /** Where JetStream publishes the blocks that it has stored. */
-  get #arrivalSubject(): string {
-    return `memoir.${this.#name}.stored`;
-  }
-
-  #valueSubject(token: string): string {
-    return `memoir.${this.#name}.values.${token}`;
+  #valueSubject(name: string): string {
+    return subjectOf(this.#name, `values.${encode(name)}`);
   }
 }
 
-async function createStream(client: NatsClient, config: Partial<StreamConfig> & { name: string }): Promise<void> {
-  await client.ask(async () => {
-    try {
-      await client.streams.info(config.name);
-    } catch (error) {
-      if (codeOf(error) !== NO_STREAM) throw error;
-      await client.streams.add(config).catch((cause: unknown) => {
-        // While another client creates the stream, NATS may say that there is none. The request is then repeated.
-        throw codeOf(cause) === NO_STREAM ? new Error('the stream is being created', { cause }) : cause;
-      });
-    }
-  });
+function subjectOf(log: string, end: string): string {
+  return `memoir.${log}.${end}`;
 }
 
-function codeOf(error: unknown): number | undefined {
-  return error instanceof JetStreamApiError ? error.code : undefined;
-}
-
-function dataOf(message: StoredMsg | null): Uint8Array | undefined {
-  return message === null ? undefined : new Uint8Array(message.data);
-}
-
-function areEqual(a: Uint8Array, b: Uint8Array): boolean {
-  return Buffer.compare(a, b) === 0;
+function isExpected(block: Uint8Array | undefined, { prefix }: ExpectedBlock): boolean {
+  return block !== undefined && Buffer.compare(block.subarray(0, prefix.length), prefix) === 0;
 }
 
 /** A name as a part of a subject, which has no dots, spaces and wildcards. */
@@ -339,17 +356,15 @@ function compacted(index: number, first: number): MemoirError {
   return new MemoirError('OffsetCompacted', `block ${index} was removed from JetStream; the first is ${first}`);
 }
 
-function checkJetStreamOptions(options: JetStreamOptions): void {
-  checkOptions('JetStreamBlockStore', options, JETSTREAM_OPTIONS);
-  const { name, servers, replicas = 3, streamBytesMax = 1 } = options;
-  const invalid = (path: string, rule: string): MemoirError =>
-    new MemoirError('OptionInvalid', `${path} of JetStreamBlockStore ${rule}`, { path });
-  if (!/^[\w-]+$/.test(name)) throw invalid('name', `must have letters, digits, - and _, got ${show(name)}`);
-  if (!Array.isArray(servers) || servers.length === 0) throw invalid('servers', 'must be the URLs of the servers');
-  if (![1, 3, 5].includes(replicas)) throw invalid('replicas', `must be 1, 3 or 5, got ${show(replicas)}`);
-  if (!Number.isSafeInteger(streamBytesMax) || streamBytesMax < 1)
-    throw invalid('streamBytesMax', `must be a number of bytes, got ${show(streamBytesMax)}`);
-  // The value is not shown, because it has a password.
-  if (servers.some((server) => String(server).includes('@')))
-    throw invalid('servers', 'must not have a user: use user and pass in connection');
+function lost(index: number): MemoirError {
+  return new MemoirError(
+    'LineageChanged',
+    `JetStream has lost block ${index}: it may have been restored from a backup`,
+    { reason: 'LogRewound' },
+  );
+}
+
+function outcomeUnknown(index: number, cause: MemoirError): MemoirError {
+  const message = `JetStream did not say whether it has stored block ${index}: ${cause.message}`;
+  return new MemoirError('OutcomeUnknown', message, { cause });
 }

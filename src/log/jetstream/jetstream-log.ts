@@ -1,6 +1,7 @@
 import { checkOptions } from '../../platform/errors.js';
 import { SHARED_LOG_OPTIONS, sharedLog, type SharedLogOptions, type SharedLogPlan } from '../blocks/shared-log.js';
-import { JETSTREAM_OPTIONS, JetStreamBlockStore, type JetStreamOptions } from './jetstream-block-store.js';
+import { JetStreamBlockStore } from './jetstream-block-store.js';
+import { JETSTREAM_OPTIONS, type JetStreamOptions } from './jetstream-options.js';
 
 /** Options of `jetstreamLog`: how to reach NATS, and those of every shared log. */
 export type JetStreamLogOptions = JetStreamOptions & SharedLogOptions;

@@ -2,17 +2,28 @@ import { setMaxListeners } from 'node:events';
 
 import {
   jetstream,
-  JetStreamApiError,
   jetstreamManager,
   type JetStreamClient,
   type JetStreamManager,
+  type MsgRequest,
 } from '@nats-io/jetstream';
-import { connect, errors, type NatsConnection, type NodeConnectionOptions } from '@nats-io/transport-node';
+import type { NatsConnection, NodeConnectionOptions } from '@nats-io/transport-node';
 
-import { onAbort } from '../../platform/abort.js';
-import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import {
+  codeOf,
+  isOverloaded,
+  mayBeExecuted,
+  NoAnswer,
+  refusalOf,
+  timeoutOf,
+  unwrapped,
+  WRONG_LAST_SEQUENCE,
+} from './nats-errors.js';
+import { NatsLink } from './nats-link.js';
+import { ReadWindow } from './read-window.js';
+import { unlessAborted } from './unless-aborted.js';
 
 /** How to reach NATS. */
 export interface NatsOptions {
@@ -20,6 +31,10 @@ export interface NatsOptions {
   readonly servers: readonly string[];
   /** Further options of `connect` in `@nats-io/transport-node`: `user`, `pass`, `token`, `tls`, `authenticator` … */
   readonly connection?: Omit<NodeConnectionOptions, 'servers'>;
+  /** The JetStream domain of the log, if it is not that of the servers, as from a leaf node. */
+  readonly domain?: string;
+  /** The subject under which JetStream's API is imported from another account; `$JS.API` by default. */
+  readonly apiPrefix?: string;
   /** How long a request is repeated before it is given up, in milliseconds; 30,000 by default. */
   readonly timeoutMs?: number;
 }
@@ -28,192 +43,189 @@ export interface NatsOptions {
 export interface NatsCall {
   /** Ends the call when it aborts. */
   readonly signal: AbortSignal;
-  /** When it is given up, by `platform.elapsed`; never if absent. */
+  /** When it is given up, by `platform.elapsed`. If absent, there is a warning at the time limit, and it goes on. */
   readonly endsAt?: number;
-  /** Set if an attempt was not answered, and may have been executed or still be. */
+  /** Set if a message was published without an answer, and may have been stored or still be. */
   isUncertain?: boolean;
-  /** Set if JetStream refused the call because there is no space. */
-  isFull?: boolean;
+}
+
+export interface Publication {
+  readonly subject: string;
+  readonly data: Uint8Array;
+  /** The sequence that the last message of the stream must have. */
+  readonly lastSequence: number;
+  /** A further condition, which is checked before each attempt. */
+  readonly mayBeSent?: () => Promise<boolean>;
+}
+
+interface JetStreamApi {
+  readonly publisher: JetStreamClient;
+  readonly manager: Promise<JetStreamManager>;
 }
 
 const TIMEOUT_MS = 30_000;
 /** The time limit of an attempt. A new leader is elected after 4 to 9 seconds; requests fail at once meanwhile. */
 const ATTEMPT_MS = 5_000;
-/** That of requests other than to store a message. A stream that has just been created drops some of them. */
+/**
+ * That of the first attempt of a request other than to store a message: a stream that has just been created drops some
+ * of them. It doubles with each attempt without an answer.
+ */
 const REPEATABLE_MS = 500;
+/** If answers have been slow, an attempt gets this multiple of their time, up to a third of the whole time limit. */
+const SLOW_FACTOR = 3;
+/** When the library forgets a request. `NatsLink` decides how long to wait for it. */
+const FORGOTTEN_MS = 300_000;
 const RETRY_MS = 50;
-/** A connection is replaced when two pings are not answered: its server may be paused. */
-const PING_MS = 1_000;
+const OVERLOADED_MS_MAX = 1_000;
 
-// https://github.com/nats-io/nats-server/blob/main/server/errors.json
-export const NO_STREAM = 10_059;
-export const WRONG_LAST_SEQUENCE = 10_071;
-/** No leader, not the leader, limits of the server: refused before the other servers heard of the request. */
-const NOT_PROPOSED = [10_008, 10_009, 10_023];
-const STORE_FAILED = 10_077;
-/** Limits of the account, the server, its memory, its disk and the stream. */
-const FULL = [10_002, 10_023, 10_028, 10_047, STORE_FAILED];
-
-/** A connection to NATS that repeats requests until they are answered, by whichever server. */
+/** Sends requests to JetStream, and repeats them until they are answered, by whichever server. */
 export class NatsClient {
-  readonly streams: JetStreamManager['streams'];
-  readonly publish: JetStreamClient['publish'];
-  readonly subscribe: NatsConnection['subscribe'];
-  readonly #connection: NatsConnection;
+  readonly timeoutMs: number;
   readonly #options: NatsOptions;
+  readonly #warn: (warning: MemoirError) => void;
+  readonly #window = new ReadWindow();
   readonly #closing = new AbortController();
-  /** Aborts when the connection is lost. */
-  #losing = new AbortController();
+  #payloadBytesMax = 0;
+  #link!: NatsLink;
+  #jetstream: { readonly connection: NatsConnection; readonly api: JetStreamApi } | undefined;
 
-  private constructor(connection: NatsConnection, manager: JetStreamManager, options: NatsOptions) {
-    const client = jetstream(connection, { timeout: attemptMs(options) });
-    this.streams = manager.streams;
-    this.publish = client.publish.bind(client);
-    this.subscribe = connection.subscribe.bind(connection);
-    this.#connection = connection;
+  private constructor(options: NatsOptions, warn: (warning: MemoirError) => void) {
+    this.timeoutMs = options.timeoutMs ?? TIMEOUT_MS;
     this.#options = options;
-    setMaxListeners(0, this.#closing.signal, this.#losing.signal); // one for each request
-    void this.#observe();
+    this.#warn = warn;
+    setMaxListeners(0, this.#closing.signal); // one for each request
   }
 
   /** @throws (rejects) `LogRefused` if no server accepts the connection in time */
-  static async connect(options: NatsOptions): Promise<NatsClient> {
+  static async connect(options: NatsOptions, warn: (warning: MemoirError) => void): Promise<NatsClient> {
     const { servers, connection } = options;
-    const timeout = attemptMs(options);
-    const call = callOf(options, new AbortController().signal);
-    const nats = await repeat(options, call, () =>
-      connect({
-        reconnectTimeWait: RETRY_MS,
-        timeout,
-        pingInterval: PING_MS,
-        noAsyncTraces: true,
-        ...connection,
-        maxReconnectAttempts: -1,
-        servers: [...servers],
-      }),
-    );
-    const manager = await jetstreamManager(nats, { timeout: Math.min(REPEATABLE_MS, timeout), checkAPI: false });
-    return new NatsClient(nats, manager, options);
+    const client = new NatsClient(options, warn);
+    const timeout = Math.min(ATTEMPT_MS, client.timeoutMs);
+    const settings = {
+      noAsyncTraces: true,
+      ...connection,
+      timeout: connection?.timeout ?? timeout,
+      servers: [...servers],
+    };
+    client.#link = await client.#repeat(client.newCall(), () => NatsLink.connect(settings, warn));
+    client.#payloadBytesMax = client.connection.info!.max_payload;
+    return client;
   }
 
-  /** The size limit of a message with its headers, in bytes. */
-  get messageBytesMax(): number {
-    return this.#connection.info!.max_payload;
+  get connection(): NatsConnection {
+    return this.#link.connection;
+  }
+
+  /** The size limit of a message with its headers, in bytes. That of the account arrives after connecting. */
+  get payloadBytesMax(): number {
+    return this.connection.info?.max_payload ?? this.#payloadBytesMax;
+  }
+
+  /** Aborts when the present connection is lost. */
+  get lost(): AbortSignal {
+    return this.#link.lost;
+  }
+
+  /** How many calls of `read` it is worth having at the same time. */
+  get readsMax(): number {
+    return this.#window.size;
   }
 
   /** A call that is given up after the usual time. */
-  newCall(): NatsCall {
-    return callOf(this.#options, this.#closing.signal);
+  newCall(): NatsCall & { readonly endsAt: number } {
+    return { signal: this.#closing.signal, endsAt: platform.elapsed() + this.timeoutMs };
   }
 
   /**
-   * Repeats a request until it is answered.
+   * Repeats a request about streams until it is answered.
    *
    * @throws (rejects) `LogRefused` if JetStream refuses it, or does not answer in time; `StoreClosed`
    */
-  ask<A>(request: () => Promise<A>, call: NatsCall = this.newCall()): Promise<A> {
-    return repeat(this.#options, call, async () => {
-      const { signal } = this.#losing;
-      if (signal.aborted) throw new NotConnectedError('there is no connection');
-      return unlessAborted(request(), signal, () => new Error('the connection was lost'));
+  ask<A>(request: (streams: JetStreamManager['streams']) => Promise<A>, call: NatsCall = this.newCall()): Promise<A> {
+    return this.#repeat(call, (limitMs) => this.#send(async () => request(await this.#streams()), limitMs, call));
+  }
+
+  /** The data of a stored message, if the leader has it. Rejects as `ask` does. */
+  read(stream: string, query: MsgRequest, call: NatsCall = this.newCall()): Promise<Uint8Array | undefined> {
+    const get = async (): Promise<Uint8Array | undefined> =>
+      (await (await this.#streams()).getMessage(stream, query))?.data;
+    return this.#repeat(call, (limitMs) => this.#window.run(() => this.#send(get, limitMs, call)));
+  }
+
+  /** Returns whether a message was stored, which it is if its conditions hold. Rejects as `ask` does. */
+  publish({ subject, data, lastSequence, mayBeSent }: Publication, call: NatsCall): Promise<boolean> {
+    const publish = (): Promise<unknown> => this.#api.publisher.publish(subject, data, { expect: { lastSequence } });
+    return this.#repeat(call, async () => {
+      if ((await mayBeSent?.()) === false) return false;
+      const wasUncertain = call.isUncertain === true;
+      call.isUncertain = true; // in case the call is aborted meanwhile
+      try {
+        await this.#send(publish, ATTEMPT_MS, call);
+        call.isUncertain = wasUncertain;
+        return true;
+      } catch (error) {
+        call.isUncertain = wasUncertain || mayBeExecuted(unwrapped(error as Error));
+        if (WRONG_LAST_SEQUENCE.includes(codeOf(error) ?? 0)) return false;
+        throw error;
+      }
     });
   }
 
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#connection.close();
+    await this.#link.close();
   }
 
-  /** Requests are not answered after their connection was lost, and not sent before there is a new one. */
-  async #observe(): Promise<void> {
-    for await (const { type } of this.#connection.status()) {
-      if (type === 'disconnect') this.#losing.abort();
-      if (type !== 'reconnect') continue;
-      this.#losing = new AbortController();
-      setMaxListeners(0, this.#losing.signal);
+  /** The library's clients for the present connection. */
+  get #api(): JetStreamApi {
+    const { connection } = this;
+    if (this.#jetstream?.connection !== connection) {
+      const { domain, apiPrefix = domain === undefined ? '$JS.API' : `$JS.${domain}.API` } = this.#options;
+      const options = { apiPrefix, timeout: FORGOTTEN_MS, checkAPI: false };
+      const api = { publisher: jetstream(connection, options), manager: jetstreamManager(connection, options) };
+      this.#jetstream = { connection, api };
     }
+    return this.#jetstream.api;
   }
-}
 
-class NotConnectedError extends Error {}
+  async #streams(): Promise<JetStreamManager['streams']> {
+    return (await this.#api.manager).streams;
+  }
 
-function attemptMs({ timeoutMs = TIMEOUT_MS }: NatsOptions): number {
-  return Math.min(ATTEMPT_MS, timeoutMs);
-}
+  async #send<A>(request: () => Promise<A>, leastMs: number, { signal, endsAt = Infinity }: NatsCall): Promise<A> {
+    if (signal.aborted) throw closed();
+    const slowMs = Math.min(SLOW_FACTOR * this.#link.answerMs, this.timeoutMs / SLOW_FACTOR);
+    const limitMs = Math.max(Math.min(leastMs, this.timeoutMs), slowMs);
+    return this.#link.request(request, { limitMs, endsAt });
+  }
 
-function callOf({ timeoutMs = TIMEOUT_MS }: NatsOptions, signal: AbortSignal): NatsCall {
-  return { signal, endsAt: platform.elapsed() + timeoutMs };
-}
-
-async function repeat<A>(options: NatsOptions, call: NatsCall, request: () => Promise<A>): Promise<A> {
-  for (;;) {
-    if (call.signal.aborted) throw closed();
-    try {
-      return await unlessAborted(request(), call.signal, () => {
-        call.isUncertain = true;
-        return closed();
-      });
-    } catch (error) {
-      if (error instanceof MemoirError) throw error;
-      const cause = causeOf(error as Error);
-      call.isUncertain ||= !isCertain(cause);
-      checkRefusal(cause, call);
-      if (platform.elapsed() + RETRY_MS >= (call.endsAt ?? Infinity)) {
-        const { servers, timeoutMs = TIMEOUT_MS } = options;
-        const where = servers.join(', ');
-        const message = `JetStream did not answer within ${timeoutMs} ms at ${where} (${messageOf(cause)})`;
-        throw new MemoirError('LogRefused', `${message}: check that most of its servers run and have space`, { cause });
+  async #repeat<A>(call: NatsCall, attempt: (limitMs: number) => Promise<A>): Promise<A> {
+    let endsAt = call.endsAt ?? platform.elapsed() + this.timeoutMs;
+    let [limitMs, waitMs] = [REPEATABLE_MS, RETRY_MS];
+    let reason: Error | undefined;
+    for (;;) {
+      if (call.signal.aborted) throw closed();
+      try {
+        return await unlessAborted(attempt(limitMs), call.signal, closed);
+      } catch (error) {
+        if (error instanceof MemoirError) throw error;
+        const cause = unwrapped(error as Error);
+        const refusal = refusalOf(cause);
+        if (refusal !== undefined) throw refusal;
+        if (cause instanceof NoAnswer) limitMs = Math.min(2 * limitMs, ATTEMPT_MS);
+        // What a server has said is worth more than its silence.
+        if (reason === undefined || !(cause instanceof NoAnswer)) reason = cause;
+        waitMs = isOverloaded(cause) ? Math.min(2 * waitMs, OVERLOADED_MS_MAX) : RETRY_MS;
       }
-      await platform.wait(RETRY_MS, call.signal);
+      if (platform.elapsed() + waitMs >= endsAt) {
+        const timeout = timeoutOf(reason, this.#options.servers, this.timeoutMs);
+        if (call.endsAt !== undefined) throw timeout;
+        this.#warn(timeout);
+        endsAt = Infinity;
+      }
+      await platform.wait(waitMs, call.signal);
     }
   }
-}
-
-/** The result of a promise, or an error as soon as a signal aborts. */
-async function unlessAborted<A>(work: Promise<A>, signal: AbortSignal, error: () => Error): Promise<A> {
-  let stopListening: (() => void) | undefined;
-  const aborted = new Promise<never>((_resolve, reject) => {
-    stopListening = onAbort(signal, () => reject(error()));
-  });
-  return Promise.race([work, aborted]).finally(stopListening);
-}
-
-/** The client wraps the error of a request that its user is not allowed to send. */
-function causeOf(error: Error): Error {
-  return error.cause instanceof errors.PermissionViolationError ? error.cause : error;
-}
-
-/** Whether a failed request was certainly not executed. */
-function isCertain(error: Error): boolean {
-  if (error instanceof JetStreamApiError) {
-    // All servers apply the limits of a stream alike, but only some may have a full disk.
-    const isLimit = error.code === STORE_FAILED && error.message.startsWith('maximum');
-    return isLimit || error.status < 500 || NOT_PROPOSED.includes(error.code);
-  }
-  // No server feels responsible: there is no leader, or JetStream is disabled.
-  const isUnheard = error.name === 'JetStreamNotEnabled' || error instanceof NotConnectedError;
-  return isUnheard || isRefused(error);
-}
-
-/** @throws `LogRefused` if there is no point in repeating the request */
-function checkRefusal(error: Error, call: NatsCall): void {
-  if (error instanceof JetStreamApiError && FULL.includes(error.code)) {
-    call.isFull = true;
-    const advice = 'remove old blocks, or raise the limits of its stream, its account or the servers';
-    throw new MemoirError('LogRefused', `JetStream has no space left (${error.message}): ${advice}`);
-  }
-  const isFinal = error instanceof JetStreamApiError ? error.status < 500 : isRefused(error);
-  if (isFinal) throw new MemoirError('LogRefused', `NATS refused a request: ${error.message}`, { cause: error });
-}
-
-/** Whether the client or a server refuses all requests like this one. */
-function isRefused(error: Error): boolean {
-  return (
-    error instanceof errors.InvalidArgumentError ||
-    error instanceof errors.PermissionViolationError ||
-    error instanceof errors.AuthorizationError ||
-    error instanceof errors.ClosedConnectionError
-  );
 }
 
 function closed(): MemoirError {

@@ -1,6 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 
-import { JetStreamBlockStore, type JetStreamOptions } from '../../../../src/log/jetstream/jetstream-block-store.js';
+import { JetStreamBlockStore } from '../../../../src/log/jetstream/jetstream-block-store.js';
+import type { JetStreamOptions } from '../../../../src/log/jetstream/jetstream-options.js';
 import { blocksOf, bytesOf, fill, filled } from '../../../support/block-store-contract.js';
 import { DatabaseCluster } from '../../../support/database-cluster.js';
 
