@@ -56,11 +56,11 @@ export class EntryApplier {
 
   /** The index of the newest applied entry. Read from the store, so that its subscribers already see the new index. */
   get index(): number {
-    return metaOf(this.#parts.store.lastBatch())?.index ?? 0;
+    return metaOf(lastBatchOf(this.#parts.store))?.index ?? 0;
   }
 
   get term(): number {
-    return metaOf(this.#parts.store.lastBatch())?.term ?? 0;
+    return metaOf(lastBatchOf(this.#parts.store))?.term ?? 0;
   }
 
   /** The error that halted the machine, which every later entry throws again. */
@@ -82,7 +82,7 @@ export class EntryApplier {
   apply(entry: Entry): Answer<unknown> {
     if (this.#halted !== undefined) throw this.#halted;
     const { index, term } = checkEntry(entry);
-    const last = this.#parts.store.lastBatch();
+    const last = lastBatchOf(this.#parts.store);
     const applied = metaOf(last)?.index ?? 0;
     if (index <= applied) {
       this.#checkRepeated(entry);
@@ -234,6 +234,13 @@ export class EntryApplier {
 /** What the batch of an entry says about it; undefined without a batch. */
 export function metaOf(batch: { readonly meta: unknown } | undefined): EntryMeta | undefined {
   return batch?.meta as EntryMeta | undefined;
+}
+
+const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
+
+/** As `store.lastBatch()`, which would copy all changes of the batch. */
+function lastBatchOf(store: Store<Tables>): Batch<Tables> | undefined {
+  return (store as unknown as { [STORED_LAST_BATCH](): Batch<Tables> | undefined })[STORED_LAST_BATCH]();
 }
 
 function idOf(index: number): string {

@@ -28,6 +28,9 @@ export interface Meta {
   readonly [name: string]: unknown;
 }
 
+/** The `meta` of batches whose caller gave none. */
+export const NO_META: Meta = Object.freeze({});
+
 /** The immutable result of one transaction, at one offset of the log. */
 export interface Batch<S extends Tables, E extends Events = NoEvents> {
   /** Its position in the log: 1, 2, 3 … without gaps. */

@@ -2,6 +2,8 @@ import { map } from 'rxjs';
 
 import type { Abort } from '../platform/abort.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
+import type { AnyBatch } from '../log/batch.js';
+import { handOutBatch, handOutChanges, handOutHistory } from '../log/hand-out.js';
 import type { AnyHandler } from '../log/streams/consumer.js';
 import { LoggedStream } from '../log/streams/event-stream.js';
 import { compactedError, inFutureError, offsetOf, startOffset, type Position } from '../log/position.js';
@@ -32,6 +34,9 @@ export interface ReadableStoreParts {
 
 /** The key of a method for `memoir/metrics`, which a read-only copy of the methods has, too. */
 const HISTOGRAMS = Symbol.for('memoir.histograms');
+
+/** The key of a method for `memoir/fsm`, which reads the `meta` of the newest batch for each entry. */
+const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
 
 /**
  * The methods that every store has. Each checks its arguments and calls the part that does the work. The interfaces in
@@ -85,7 +90,7 @@ export class ReadableStore {
     const { log } = this.#parts;
     // An offset means the state after its batch, so the batch before the floor is a valid end, too.
     const checked = (point: number | Position): number => startOffset(log, offsetOf(log, point) + 1) - 1;
-    return diff(log, checked(from), checked(to));
+    return handOutChanges(diff(log, checked(from), checked(to)), this.#parts.settings.development);
   }
 
   steps(range: AnyStepsRange = {}): unknown {
@@ -102,7 +107,8 @@ export class ReadableStore {
     this.#parts.liveQueries.refuseUntrackedRead();
     const table = this.#parts.engine.tables.get(name);
     if (table === undefined) throw new MemoirError('OptionInvalid', `the store has no table ${show(name)}`);
-    return historyOf(table, table.toPrimaryKey(key), this.#parts.log, this.#parts.retention);
+    const { log, retention, settings } = this.#parts;
+    return handOutHistory(historyOf(table, table.toPrimaryKey(key), log, retention), settings.development);
   }
 
   live(query: (view: never) => unknown, options: LiveOptions & { readonly stamped?: boolean } = {}): unknown {
@@ -135,18 +141,27 @@ export class ReadableStore {
 
   batch(offset: number | Position): unknown {
     this.#parts.liveQueries.refuseUntrackedRead();
-    return this.#parts.log.at(offsetOf(this.#parts.log, offset));
+    return this.#handOut(this.#parts.log.at(offsetOf(this.#parts.log, offset)));
   }
 
   batchOf(id: string): unknown {
     this.#parts.liveQueries.refuseUntrackedRead();
-    return findBatch(id, this.#parts.metadata, this.#parts.log);
+    return this.#handOut(findBatch(id, this.#parts.metadata, this.#parts.log));
   }
 
   lastBatch(): unknown {
+    return this.#handOut(this[STORED_LAST_BATCH]());
+  }
+
+  /** The newest batch without a copy. */
+  [STORED_LAST_BATCH](): AnyBatch | undefined {
     this.#parts.liveQueries.refuseUntrackedRead();
     const { log, metadata } = this.#parts;
     return log.find(log.head) ?? metadata.newest;
+  }
+
+  #handOut(batch: AnyBatch | undefined): AnyBatch | undefined {
+    return batch && handOutBatch(batch, this.#parts.settings.development);
   }
 
   changes(options: AnyStreamOptions = {}): unknown {

@@ -1,5 +1,6 @@
 import { invalidDefinition as invalid, show } from '../platform/errors.js';
 import { isObject } from '../codecs/values/codec.js';
+import { copyGraph } from '../codecs/values/copy-graph.js';
 import { eventDefinitionsOf, type EventDefinition } from '../codecs/definitions/event.js';
 import type { Events } from '../codecs/definitions/event-types.js';
 import { checkQuota } from '../codecs/definitions/check-quota.js';
@@ -146,7 +147,7 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
     isReadOnly,
     development: mode === 'development',
     purityCheckEvery: purityCheckInterval(options.checkPurity),
-    ...{ clock, lineage, filterRows, codec, snapshot, migrate, stateHash, expiry },
+    ...{ clock, lineage, filterRows, codec, snapshot, migrate: copyGraph(migrate), stateHash, expiry },
     keep: keep === 'all' ? keep : { ...keep },
     history: historySettings(options.history),
     onError: (error) => ignoreErrors(() => onError(error)),

@@ -97,19 +97,14 @@ export function createStoreParts({
   const reconstruction = createReconstruction(settings, { engine, log, feed, retention, layout: snapshotLayout });
   const projector = projections.length === 0 ? undefined : new Projector(projections, settings);
   const tableNames = new Set(engine.tables.keys());
-  const classes = new FacadeClasses(tableNames, derivedTables(settings));
+  const classes = new FacadeClasses(tableNames, derivedTables(settings), development);
   const checkTable = gaps.check.bind(gaps);
   const views = new ViewFactory({ engine, log, retention, reconstruction, classes, reclaimer, checkTable });
   feed.add(views);
   const outbox = settings.outbox && new OutboxReader({ outbox: settings.outbox, log, feed, views });
   feed.add(new BackgroundEncoder({ log, codec: createSegmentCodec(written, development), elapsed, pause }));
   const liveQueries = new LiveQueries({ log, feed, views, subscribers, onError });
-  const streams = new Streams({
-    ...{ log, feed, subscribers, onError },
-    known: { tables: tableNames, events: new Set(settings.events.keys()) },
-    pin: (label, place) => retention.pinBatches(label, place),
-    watch: (target, release) => reclaimer.watch(target, release),
-  });
+  const streams = createStreams(settings, { log, feed, subscribers, retention }, tableNames);
   const committer = createCommitter(feed, retention, written);
   const transactionParts: TransactionRunnerParts = {
     ...{ engine, log, committer, retention, clock, classes, development },
@@ -137,6 +132,24 @@ export function createStoreParts({
     ...{ metadata, transactions, transactionParts, committer, projector, outbox, gaps, schema, snapshotLayout },
     ...{ writes: new WriteMetrics(), allMetadata: pending === metadata ? [metadata] : [metadata, pending] },
   };
+}
+
+/** @param tables the names of the tables, including those that are added later */
+function createStreams(
+  { events, onError, development }: StoreSettings,
+  { log, feed, subscribers, retention }: Pick<StoreParts, 'log' | 'feed' | 'subscribers' | 'retention'>,
+  tables: ReadonlySet<string>,
+): Streams {
+  return new Streams({
+    log,
+    feed,
+    subscribers,
+    onError,
+    development,
+    known: { tables, events: new Set(events.keys()) },
+    pin: (label, place) => retention.pinBatches(label, place),
+    watch: (target, release) => platform.reclaimer.watch(target, release),
+  });
 }
 
 /** The tables that transactions cannot write. */

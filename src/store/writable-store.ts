@@ -1,4 +1,5 @@
 import type { Table } from '../codecs/definitions/table-types.js';
+import { copyGraph } from '../codecs/values/copy-graph.js';
 import { offsetOf, type Position } from '../log/position.js';
 import { MemoirError } from '../platform/errors.js';
 import type { VerifiedSnapshot } from '../projections/snapshots/verified-snapshot.js';
@@ -102,7 +103,7 @@ export class WritableStore extends ReadableStore {
   async erase(target: unknown, options: unknown = {}): Promise<unknown> {
     this.#writer.checkWritable();
     if (this.#writer.erasureLog === undefined) throw refusedError();
-    return eraseRow(this.#parts, this.#writer.erasureLog, target, options);
+    return eraseRow(this.#parts, this.#writer.erasureLog, copyGraph(target), copyGraph(options));
   }
 
   compact(before: number | Position): void {

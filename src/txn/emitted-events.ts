@@ -6,6 +6,7 @@ import { isStackFull, checkStack } from '../platform/stack-guard.js';
 import { freezePlain, refuseHiddenData, sizeOf } from '../codecs/values/plain-data.js';
 import { blameDepth, TraversalLimits } from '../codecs/values/traversal-limits.js';
 import type { AnyEvent } from '../log/batch.js';
+import { handOutEvent } from '../log/hand-out.js';
 import type { MemoryLog } from '../log/memory/memory-log.js';
 import { LoggedStream, streamEvent, type AnyStreamEvent } from '../log/streams/event-stream.js';
 import type { Committer } from './commit/committer.js';
@@ -72,7 +73,7 @@ export class EmittedEvents {
     if (development) freezePlain(event);
     if (stream !== undefined) this.#newHeads.set(stream, position!);
     this.list.push(event);
-    return event;
+    return handOutEvent(event, development);
   }
 
   #definitionOf(type: unknown): EventDefinition {

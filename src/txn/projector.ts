@@ -2,9 +2,12 @@ import { messageOf } from '../platform/error-message.js';
 import { MemoirError, show } from '../platform/errors.js';
 import type { IndexDefinition } from '../codecs/definitions/index-definition.js';
 import { equalPlain } from '../codecs/values/equality.js';
+import { cloneData } from '../codecs/values/plain-data.js';
+import { protect } from '../codecs/values/protect.js';
 import { tupleOf, type AnyBatch, type AnyChange, type AnyEvent } from '../log/batch.js';
 import type { AnyFold, ProjectionDefinition } from '../projections/definition/projection.js';
 import type { FoldedBatch } from '../projections/definition/projection-types.js';
+import { withProtectedTables } from '../projections/queries/protected-table.js';
 import type { UntypedTableReader } from '../projections/queries/table-reader.js';
 import { purely } from '../platform/purity-guard.js';
 import { ignoreRejection, isThenable } from '../platform/promises.js';
@@ -248,9 +251,11 @@ export class Projector {
 }
 
 function runnable(definition: ProjectionDefinition, settings: ProjectorSettings, onRead: () => void): Runnable {
+  const Context = FoldContext.of(definition, onRead);
+  const names = [...definition.tables.keys(), ...definition.sources.keys()];
   return {
     definition,
-    Context: FoldContext.of(definition, onRead),
+    Context: settings.development ? withProtectedTables(Context, names) : Context,
     label: `a fold of ${definition.name}`,
     versionSequence: versionSequence(definition.name),
     record: new DependencyRecord(definition, settings),
@@ -279,19 +284,19 @@ function foldOne(
   events: readonly AnyEvent[],
 ): void {
   let context: FoldContext | undefined;
-  const { offset, at, id, meta } = tx;
-  const batch = { offset, at, id, meta };
+  const { offset, at, id, meta, development } = tx;
+  const batch = { offset, at, id, meta: development ? protect(cloneData(meta)) : meta };
   for (const change of changes) {
     const fold = definition.changes.get(change.table);
     if (fold === undefined) continue;
     context ??= new Context(tx, definition.name);
-    run(definition, fold, context, change, batch);
+    run(definition, fold, context, development ? protect(change) : change, batch);
   }
   for (const event of events) {
     const fold = definition.events.get(event.type);
     if (fold === undefined) continue;
     context ??= new Context(tx, definition.name);
-    run(definition, fold, context, event, batch);
+    run(definition, fold, context, development ? protect(event) : event, batch);
   }
 }
 

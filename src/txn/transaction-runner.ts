@@ -2,8 +2,9 @@ import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { retainHiddenClass } from '../platform/v8-hidden-classes.js';
 import { toMemoirError } from '../codecs/bytes/value-error.js';
 import { copyPlain, freezePlain, isPlainObject } from '../codecs/values/plain-data.js';
-import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../log/batch.js';
+import { createBatch, NO_META, type AnyBatch, type AnyChange, type Meta } from '../log/batch.js';
 import { NO_EVENTS } from '../log/format/batch-coder.js';
+import { handOutBatch, handOutChanges, handOutEvent } from '../log/hand-out.js';
 import type { Log } from '../log/log.js';
 import type { Engine } from '../projections/tables/engine.js';
 import type { Retention } from '../projections/history/retention.js';
@@ -73,7 +74,7 @@ export interface BatchLabels {
   readonly meta: Meta;
 }
 
-const NO_LABELS: BatchLabels = Object.freeze({ meta: Object.freeze({}), id: undefined });
+const NO_LABELS: BatchLabels = Object.freeze({ meta: NO_META, id: undefined });
 
 export type AnyBody = (tx: PublicTransaction) => unknown;
 
@@ -116,7 +117,7 @@ export class TransactionRunner {
     this.checkNotNested();
     const given = this.#checkedLabels(options);
     const first = this.#findRepeated(given);
-    if (first !== undefined) return { ...first, repeated: true };
+    if (first !== undefined) return { ...handOutBatch(first, this.#parts.development), repeated: true };
     let at: number | undefined;
     // A transaction that expects a state must not find rows in it that have expired.
     if (engine.expiring !== undefined && body !== NO_BODY)
@@ -150,7 +151,7 @@ export class TransactionRunner {
     if (batch === undefined) return { appended: false, offset: committer.head, changes: [], events: [], result };
 
     this.#commit(batch, bytes);
-    return resultOf(batch, result);
+    return resultOf(batch, result, this.#parts.development);
   }
 
   /**
@@ -212,7 +213,9 @@ export class TransactionRunner {
       const exceeded = quotas && quotaError(engine, quotas);
       const violations = [...tx.violations, deferred, exceeded].filter((error) => error !== undefined);
       engine.rollback(0);
-      return { result, changes, events: tx.events ?? [], violations };
+      const { development, events = [] } = tx;
+      const emitted = events.map((event) => handOutEvent(event, development));
+      return { result, changes: handOutChanges(changes, development), events: emitted, violations };
     }, labels);
   }
 
@@ -338,18 +341,7 @@ export class TransactionRunner {
     if (tx.offset === 1) for (const { name } of upgrades) tx.setSequence(upgradeSequence(name), UPGRADED);
     const sequences = tx.changedSequences === undefined ? undefined : Object.fromEntries(tx.changedSequences);
     const { offset, at, id, events = NO_EVENTS } = tx;
-    const batch = createBatch({ offset, at, id, hasGeneratedId, meta, changes, events, sequences });
-    if (tx.development) {
-      for (const change of changes) {
-        freezePlain(change.key);
-        Object.freeze(change);
-      }
-      Object.freeze(sequences);
-      Object.freeze(changes);
-      Object.freeze(events);
-      Object.freeze(batch);
-    }
-    return batch;
+    return createBatch({ offset, at, id, hasGeneratedId, meta, changes, events, sequences });
   }
 
   /** Checks all options, and returns `id` and a copy of `meta`. */
@@ -375,15 +367,16 @@ export class TransactionRunner {
 }
 
 /** What `transact` returns: the batch with the body's result. */
-function resultOf(batch: AnyBatch, result: unknown): unknown {
-  const value: AnyBatch & { result?: unknown } = createBatch(batch);
+function resultOf(batch: AnyBatch, result: unknown, development: boolean): unknown {
+  const own = handOutBatch(batch, development);
+  const value: AnyBatch & { result?: unknown } = development ? createBatch(own) : own;
   value.result = result;
   return value;
 }
 
 // Callers often drop the returned object at once. A time that is no 31-bit integer gives it the same hidden class.
 const EMPTY_BATCH = { offset: 1, at: 2 ** 40, id: undefined, meta: {}, changes: [], events: [] };
-retainHiddenClass(resultOf(EMPTY_BATCH, undefined) as object);
+retainHiddenClass(resultOf(EMPTY_BATCH, undefined, false) as object);
 
 function asyncBody(result: PromiseLike<unknown>): MemoirError {
   // The rest of the body will reject, because `tx` has ended by then.

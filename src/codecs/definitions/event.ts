@@ -1,5 +1,6 @@
 import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
 import { isObject, type Codec, type TypeOf } from '../values/codec.js';
+import { copyGraph } from '../values/copy-graph.js';
 import type { EventCodec, EventOptions } from './event-types.js';
 import { toMemoirError } from '../bytes/value-error.js';
 import { checkAliases, withFieldOptions } from '../schema/field-options.js';
@@ -49,7 +50,7 @@ export function event<C extends Codec>(codec: C, options: EventOptions<TypeOf<C>
   const extra = Object.keys(options).find((key) => !['aliases', 'fields', 'migrate'].includes(key));
   if (extra !== undefined) throw invalid(extra, 'is not an option of event(): use aliases, fields, migrate');
   const result = Object.freeze({ name, is, decode, encode }) as EventCodec<TypeOf<C>>;
-  eventOptions.set(result, { codec, options });
+  eventOptions.set(result, { codec, options: copyGraph(options) });
   // Compile now, so that errors point to this call.
   compile(codec, options);
   return result;

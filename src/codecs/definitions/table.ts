@@ -10,7 +10,7 @@ import { allowsUndefined } from '../values/codec.js';
 import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
 import { checkField, checkKeyField, isImmutable, rowFields, type RowFields } from './row-fields.js';
 import { shapeOf } from '../shapes/shape-from-codec.js';
-import type { Shape } from '../shapes/shape.js';
+import { hasMutableValues, type Shape } from '../shapes/shape.js';
 import type { NoReferences, Reference, ReferenceOptions } from './reference-types.js';
 import type { Declared, IndexSpec, PrimaryField, PrimaryKey, Quota, Table, TableOptions } from './table-types.js';
 
@@ -23,6 +23,8 @@ export interface TableDefinition {
   readonly primaryKey: readonly string[];
   /** True if the values of the primary key are immutable, unlike Dates. */
   readonly isKeyImmutable: boolean;
+  /** True if rows may contain Dates or bytes, which cannot be frozen. */
+  readonly hasMutableValues: boolean;
   /** True if callers pass the primary key as a single value, not as a tuple. */
   readonly bare: boolean;
   readonly indexes: readonly IndexDefinition[];
@@ -88,13 +90,16 @@ export function table<
   if (!isObject(specs) || Array.isArray(specs))
     throw invalid('indexes', 'must be an object of index specifications by name');
   const indexes = Object.entries(specs).map(([name, spec]) => compileIndex(name, checkIndex(name, spec, fields)));
+  const normalize = normalizerOf(codec);
+  const shape = shapeOf(codec);
   const definition: TableDefinition = {
     codec,
-    normalize: normalizerOf(codec),
-    shape: withFieldOptions(shapeOf(codec), options.fields, fields),
+    normalize,
+    shape: withFieldOptions(shape, options.fields, fields),
     aliases: options.aliases === undefined ? [] : checkAliases('aliases', options.aliases),
     primaryKey,
     isKeyImmutable: primaryKey.every((field) => isImmutable(fields.byName.get(field)!)),
+    hasMutableValues: hasMutableValues(shape),
     bare: !Array.isArray(options.primaryKey),
     indexes,
     references: checkReferences(options.references, fields, primaryKey),

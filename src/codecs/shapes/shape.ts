@@ -69,3 +69,20 @@ export interface FieldShape {
   /** The default for rows written without the field, in normal form. Not stored either. */
   readonly fallback?: unknown;
 }
+
+/** True if values of this shape may contain Dates or bytes. A reference names a shape that is visited elsewhere. */
+export function hasMutableValues(shape: Shape): boolean {
+  switch (shape.kind) {
+    case 'list':
+    case 'map':
+      return hasMutableValues(shape.item);
+    case 'record':
+      return shape.fields.some((field) => hasMutableValues(field.shape));
+    case 'tuple':
+      return shape.items.some(hasMutableValues);
+    case 'union':
+      return shape.branches.some(hasMutableValues);
+    default:
+      return shape.kind === 'date' || shape.kind === 'bytes' || shape.kind === 'plain';
+  }
+}

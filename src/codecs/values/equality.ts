@@ -1,7 +1,18 @@
 import { isPlainObject } from './plain-data.js';
 
+type Fields = Readonly<Record<string, unknown>>;
+
+/** How nested values are compared: by recursion, at this depth, or later, from this list of pairs. */
+type Nesting = number | [object, object][];
+
+/** Values that are nested deeper may have a cycle. */
+const DEPTH_MAX = 64;
+
+/** Ends the recursion at that depth. */
+const TOO_DEEP = new RangeError('nested too deeply for a recursive comparison');
+
 /**
- * Compares plain data by structure. NaN equals NaN; −0 differs from 0.
+ * Compares plain data by structure, at any depth and with cycles. NaN equals NaN; −0 differs from 0.
  *
  * @example
  * ```ts
@@ -11,32 +22,72 @@ import { isPlainObject } from './plain-data.js';
  * ```
  */
 export function equalPlain(a: unknown, b: unknown): boolean {
+  try {
+    return equalValues(a, b, 0);
+  } catch (error) {
+    if (error !== TOO_DEEP) throw error;
+    return equalGraphs(a as object, b as object);
+  }
+}
+
+/** Compares plain objects by structure. */
+export function equalFields(a: Fields, b: Fields): boolean {
+  return !differPlainly(a, b) && equalPlain(a, b);
+}
+
+/** Compares without recursion, and each pair of objects once. */
+function equalGraphs(first: object, second: object): boolean {
+  const pending: [object, object][] = [[first, second]];
+  const compared = new Map<object, Set<object>>();
+  for (let pair = pending.pop(); pair !== undefined; pair = pending.pop()) {
+    const [a, b] = pair;
+    const others = compared.get(a) ?? new Set();
+    if (others.has(b)) continue;
+    compared.set(a, others.add(b));
+    if (!equalObjects(a, b, pending)) return false;
+  }
+  return true;
+}
+
+function equalValues(a: unknown, b: unknown, nesting: Nesting): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
-  if (Array.isArray(a)) {
-    if (!Array.isArray(b) || a.length !== b.length) return false;
-    // Mostly the same rows. `===` does not distinguish 0 from −0.
-    for (let i = 0; i < a.length; i++) if ((a[i] !== b[i] || a[i] === 0) && !equalPlain(a[i], b[i])) return false;
+  if (typeof nesting !== 'number') {
+    nesting.push([a, b]);
     return true;
   }
+  if (nesting === DEPTH_MAX) throw TOO_DEEP;
+  return equalObjects(a, b, nesting + 1);
+}
+
+function equalObjects(a: object, b: object, nesting: Nesting): boolean {
+  if (Array.isArray(a)) return Array.isArray(b) && equalArrays(a, b, nesting);
   if (a instanceof Date || b instanceof Date)
     return a instanceof Date && b instanceof Date && Object.is(a.getTime(), b.getTime());
   if (a instanceof Uint8Array || b instanceof Uint8Array)
     return a instanceof Uint8Array && b instanceof Uint8Array && a.length === b.length && a.every((x, i) => x === b[i]);
-  if (a instanceof Map || a instanceof Set) return equalCollections(a, b);
+  // Live queries may return Maps and Sets, which are compared by their entries in order.
+  if (a instanceof Map) return b instanceof Map && a.size === b.size && equalArrays([...a], [...b], nesting);
+  if (a instanceof Set) return b instanceof Set && a.size === b.size && equalArrays([...a], [...b], nesting);
   // Class instances can have hidden state, so two of them are equal only if they are identical.
-  return isPlainObject(a) && isPlainObject(b) && equalFields(a, b);
+  return isPlainObject(a) && isPlainObject(b) && !differPlainly(a, b) && equalProperties(a, b, nesting);
 }
 
-/** Compares plain objects by structure. */
-export function equalFields(a: Readonly<Record<string, unknown>>, b: Readonly<Record<string, unknown>>): boolean {
-  if (differPlainly(a, b)) return false;
+function equalArrays(a: readonly unknown[], b: readonly unknown[], nesting: Nesting): boolean {
+  if (a.length !== b.length) return false;
+  // Mostly the same rows. `===` does not distinguish 0 from −0.
+  for (let i = 0; i < a.length; i++)
+    if ((a[i] !== b[i] || a[i] === 0) && !equalValues(a[i], b[i], nesting)) return false;
+  return true;
+}
+
+function equalProperties(a: Fields, b: Fields, nesting: Nesting): boolean {
   const names = Object.keys(a);
   if (names.length !== Object.keys(b).length) return false;
   for (const name of names) {
     const x = a[name];
     const y = b[name];
-    if (x !== y && !(Object.hasOwn(b, name) && equalPlain(x, y))) return false;
+    if (x !== y && !(Object.hasOwn(b, name) && equalValues(x, y, nesting))) return false;
     // `===` does not distinguish a missing field from an undefined one, nor 0 from −0.
     if ((x === undefined && !Object.hasOwn(b, name)) || (x === 0 && !Object.is(x, y))) return false;
   }
@@ -44,18 +95,11 @@ export function equalFields(a: Readonly<Record<string, unknown>>, b: Readonly<Re
 }
 
 /** Fast path: true if a primitive field differs, as between most versions of a row. Allocates no lists. */
-function differPlainly(a: Readonly<Record<string, unknown>>, b: Readonly<Record<string, unknown>>): boolean {
+function differPlainly(a: Fields, b: Fields): boolean {
   for (const name in a) {
     const x = a[name];
     const y = b[name];
     if (x !== y && typeof x !== 'object' && !Object.is(x, y)) return true;
   }
   return false;
-}
-
-/** Compares Maps and Sets, which live queries may return, by their entries in order. */
-function equalCollections(a: ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>, b: object): boolean {
-  if (a instanceof Map !== b instanceof Map || !(b instanceof Map || b instanceof Set) || a.size !== b.size)
-    return false;
-  return equalPlain([...a], [...(b as Iterable<unknown>)]);
 }

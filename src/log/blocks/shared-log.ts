@@ -1,3 +1,4 @@
+import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { json } from '../../codecs/json/json-codec.js';
 import { MemoirError, show } from '../../platform/errors.js';
@@ -101,8 +102,8 @@ export function sharedLog(connect: () => Promise<BlockStore>, options: SharedLog
     refreshed(new BlockLog(await connectWith(onError), { process: platform.lineage(), address, onError }));
   return {
     ...{ writers, takeoverMs, timeoutMs, codec, join },
-    ...(keep !== undefined && { keep }),
-    ...(snapshotEvery !== undefined && { snapshotEvery }),
+    ...(keep !== undefined && { keep: copyGraph(keep) }),
+    ...(snapshotEvery !== undefined && { snapshotEvery: copyGraph(snapshotEvery) }),
     async open() {
       const log = await join();
       for (;;) {

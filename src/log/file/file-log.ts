@@ -1,3 +1,4 @@
+import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { TIMER_MS_MAX } from '../../platform/platform.js';
@@ -124,8 +125,8 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
   return {
     dir,
     codec,
-    ...(keep !== undefined && { keep }),
-    ...(snapshotEvery !== undefined && { snapshotEvery }),
+    ...(keep !== undefined && { keep: copyGraph(keep) }),
+    ...(snapshotEvery !== undefined && { snapshotEvery: copyGraph(snapshotEvery) }),
     open: () => openFileLog(settings),
     follow: () => followFileLog(settings.host, dir),
     inspect: () => summarizeLog(settings.host, dir),

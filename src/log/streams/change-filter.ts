@@ -1,5 +1,7 @@
+import { protect } from '../../codecs/values/protect.js';
 import { NO_EVENTS } from '../format/batch-coder.js';
 import type { AnyBatch, AnyChange, ChangeKind } from '../batch.js';
+import { handOutBatch } from '../hand-out.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { refusePromise } from '../../platform/promises.js';
 
@@ -29,7 +31,15 @@ const NO_CHANGES: readonly AnyChange[] = Object.freeze([]);
  * Validates a filter and compiles it to a function. Without options, batches pass unchanged. Options for changes
  * (`tables`, `kinds`, `where`) select only changes, `events` selects only events, and both together select both.
  */
-export function compileFilter({ tables, events, kinds, where }: AnyFilter, known: KnownNames): BatchFilter {
+export function compileFilter(filter: AnyFilter, known: KnownNames, development: boolean): BatchFilter {
+  const select = selection(filter, known, development);
+  return (batch) => {
+    const selected = select(batch);
+    return selected && handOutBatch(selected, development);
+  };
+}
+
+function selection({ tables, events, kinds, where }: AnyFilter, known: KnownNames, development: boolean): BatchFilter {
   const { tables: all } = known;
   checkNames('tables', tables, all, (name) => `the store has no table ${name}, only ${[...all].join(', ')}`);
   checkNames('kinds', kinds, KINDS, (name) => `${name} is not one of ${[...KINDS].join(', ')}`);
@@ -42,7 +52,7 @@ export function compileFilter({ tables, events, kinds, where }: AnyFilter, known
   const wanted = (change: AnyChange): boolean => {
     if (tables !== undefined && !tables.includes(change.table)) return false;
     if (kinds !== undefined && !kinds.includes(change.kind)) return false;
-    const isWanted = where === undefined || where(change as never);
+    const isWanted = where === undefined || where((development ? protect(change) : change) as never);
     refusePromise('where', isWanted);
     return isWanted;
   };

@@ -1,5 +1,6 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import type { TypeOf } from '../../codecs/values/codec.js';
+import { cloneData } from '../../codecs/values/plain-data.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { AnyBatch, AnyEvent, Meta } from '../batch.js';
 import type { MemoryLog } from '../memory/memory-log.js';
@@ -112,7 +113,7 @@ export class LoggedStream {
       const location = this.#locate(next, reverse);
       if (location === undefined || location.position < from || location.position > to) return;
       next = reverse ? location.position - 1 : location.position + 1;
-      if ('event' in location) yield location.event;
+      if ('event' in location) yield cloneData(location.event);
       else {
         if (batch?.offset !== location.offset) batch = this.#log.at(location.offset);
         yield streamEvent(batch, batch.events[location.indexInBatch]!);
@@ -136,5 +137,6 @@ export class LoggedStream {
 export function streamEvent(batch: Pick<AnyBatch, 'offset' | 'at' | 'id' | 'meta'>, event: AnyEvent): AnyStreamEvent {
   const { offset, at, id, meta } = batch;
   const { type, data, position } = event;
-  return { offset, at, id, meta, type, data, position: position! };
+  // Copies: deciders often build their state from these objects, and then change it.
+  return { offset, at, id, meta: cloneData(meta), type, data: cloneData(data), position: position! };
 }

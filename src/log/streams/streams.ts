@@ -1,3 +1,4 @@
+import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { Observable } from 'rxjs';
 
 import type { Abort } from '../../platform/abort.js';
@@ -33,6 +34,7 @@ export interface StreamParts {
   readonly pin: PinCursor;
   /** The names that filters can refer to. */
   readonly known: KnownNames;
+  readonly development: boolean;
   readonly subscribers: Subscribers;
   readonly watch: OnCollected;
   readonly onError: OnError;
@@ -62,6 +64,7 @@ export class Streams {
   readonly #feed: Feed;
   readonly #pin: PinCursor;
   readonly #known: KnownNames;
+  readonly #development: boolean;
   readonly #subscribers: Subscribers;
   readonly #watch: OnCollected;
   readonly #onError: OnError;
@@ -72,7 +75,8 @@ export class Streams {
   readonly #pendingWriters: (() => void)[] = [];
   #open = true;
 
-  constructor({ log, feed, pin, known, subscribers, watch, onError }: StreamParts) {
+  constructor({ log, feed, pin, known, subscribers, watch, onError, development }: StreamParts) {
+    this.#development = development;
     this.#log = log;
     this.#feed = feed;
     this.#pin = pin;
@@ -174,8 +178,8 @@ export class Streams {
       throw new MemoirError('OptionInvalid', `progressEvery must be a whole number from 1, got ${show(progressEvery)}`);
     }
     return {
-      from,
-      narrow: compileFilter(options, this.#known),
+      from: copyGraph(from),
+      narrow: compileFilter(copyGraph(options), this.#known, this.#development),
       progressEvery: markers === true ? progressEvery : undefined,
     };
   }

@@ -39,6 +39,11 @@ export class UntypedTableReader {
     protected readonly context: ReadContext,
   ) {}
 
+  /** True if rows may contain Dates or bytes. */
+  get hasMutableValues(): boolean {
+    return this.table.definition.hasMutableValues;
+  }
+
   get size(): number {
     this.context.assertOpen();
     this.context.readSet?.add(this.table.primary);

@@ -1,3 +1,4 @@
+import { cloneData } from '../../codecs/values/plain-data.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
@@ -147,7 +148,7 @@ export class EffectRunner {
     }
     try {
       const { at, meta } = row;
-      await definition.handlers.get(event.type)!(event, { key, signal, attempt, at, meta });
+      await definition.handlers.get(event.type)!(event, { key, signal, attempt, at, meta: cloneData(meta) });
       return undefined;
     } catch (error) {
       return { error, isFinal: false };

@@ -1,3 +1,4 @@
+import { cloneData } from '../../codecs/values/plain-data.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import { DELIVERIES_TABLE, EFFECTS_TABLE, type DeliveryRow } from '../../txn/effects/outbox-tables.js';
@@ -76,7 +77,7 @@ function rowsOf(rows: UntypedTableReader, index: string, effect: string | undefi
 }
 
 function deliveryOf({ key, effect, type, data, stream, position, at, meta, parked }: DeliveryRow): Delivery {
-  return { key, effect, event: { type, data, stream, position }, at, meta, parked };
+  return cloneData({ key, effect, event: { type, data, stream, position }, at, meta, parked });
 }
 
 /** The time of the oldest event to deliver. */

@@ -1,4 +1,5 @@
 import type { AnyBatch } from '../../log/batch.js';
+import { handOutBatch } from '../../log/hand-out.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { StateCursor } from '../../projections/history/state-cursor.js';
@@ -60,7 +61,8 @@ export function firstWhere(
   if (search.holdsIn(cursor.moveTo(from))) return { offset: from, batch: undefined };
   for (const batch of log.read(from + 1)) {
     const { offset } = batch;
-    if (search.dependsOn(batch) && search.holdsIn(cursor.moveTo(offset))) return { offset, batch };
+    if (search.dependsOn(batch) && search.holdsIn(cursor.moveTo(offset)))
+      return { offset, batch: handOutBatch(batch, parts.settings.development) };
   }
   return undefined;
 }

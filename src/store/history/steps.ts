@@ -1,4 +1,5 @@
 import type { AnyBatch } from '../../log/batch.js';
+import { handOutBatch } from '../../log/hand-out.js';
 import type { Log } from '../../log/log.js';
 import { compactedError, inFutureError, lineageChangedError, offsetOf, type Position } from '../../log/position.js';
 import { checkOptions } from '../../platform/errors.js';
@@ -46,7 +47,7 @@ function* steps(parts: StoreParts, from: number, to: number): Generator<AnyStep,
   for (let offset = from; offset !== to + direction; offset += direction) {
     // After a restore, the offsets may belong to other batches.
     if (log.discontinuities !== discontinuities) throw lineageChangedError(log, lineage);
-    const batch = log.at(offset);
+    const batch = handOutBatch(log.at(offset), parts.settings.development);
     const view = views.on(cursor.moveTo(offset));
     try {
       yield { batch, view };

@@ -2,6 +2,7 @@ import { onAbort } from '../../platform/abort.js';
 import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
 import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { Keep } from '../../log/retention-options.js';
 import { MemoryLog } from '../../log/memory/memory-log.js';
 import { compactedError, inFutureError } from '../../log/position.js';
@@ -51,7 +52,8 @@ export async function followStore(
   const definition = projectionOf('projection', given);
   checkSources('projection', definition, engine.definitions, new Set(settings.events.keys()));
   const plan = resolveFollowPlan(options, settings.onError);
-  const { snapshot, keep = settings.keep } = options;
+  const { snapshot } = options;
+  const keep = options.keep === undefined ? settings.keep : copyGraph(options.keep);
   checkKeep(keep);
   const { epoch } = log;
   const build: ProjectedStart['build'] = (one, signal) => buildState(source, older, one, plan, signal);

@@ -135,7 +135,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
   }
 
   get parked(): readonly Parked[] {
-    return this.#parked;
+    return this.#parked.map((one) => ({ ...one }));
   }
 
   get failure(): MemoirError | undefined {

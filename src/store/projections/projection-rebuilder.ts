@@ -1,6 +1,7 @@
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { ignoreRejection, isThenable } from '../../platform/promises.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
+import { handOutChanges } from '../../log/hand-out.js';
 import {
   checkIndexes,
   checkSources,
@@ -147,7 +148,7 @@ export class ProjectionRebuilder {
         build.finish(committer.pendingBatches);
         return this.#swap(build.state, accept);
       });
-      const changes = changesOf(next, batch.changes);
+      const changes = this.#changesOf(next, batch.changes);
       return { projection: next.name, from, to: next.version, offset: batch.offset, changes };
     } finally {
       release();
@@ -167,7 +168,7 @@ export class ProjectionRebuilder {
     const swap = (tx: OpenTransaction): readonly AnyChange[] => {
       if (gaps.isMigrating(name)) tx.setSequence(dependencySequence(name, 'since'), tx.offset);
       const changes = replaceTables(tx, state, projector!);
-      if (accept !== undefined) checkAccepted(name, accept(changesOf(definition, changes)));
+      if (accept !== undefined) checkAccepted(name, accept(this.#changesOf(definition, changes)));
       return changes;
     };
     try {
@@ -181,10 +182,11 @@ export class ProjectionRebuilder {
       throw explainTooLarge(error, name);
     }
   }
-}
 
-function changesOf({ tables }: ProjectionDefinition, changes: readonly AnyChange[]): readonly AnyChange[] {
-  return changes.filter(({ table }) => tables.has(table));
+  #changesOf({ tables }: ProjectionDefinition, changes: readonly AnyChange[]): readonly AnyChange[] {
+    const own = changes.filter(({ table }) => tables.has(table));
+    return handOutChanges(own, this.#parts.settings.development);
+  }
 }
 
 /** Says what to do where the log refuses the batch of a swap as too large: unlike a transaction, it cannot be split. */

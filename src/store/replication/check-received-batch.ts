@@ -77,7 +77,7 @@ function checkChange(given: unknown, offset: number, { engine }: ReceivingStore)
     throw damaged(
       `batch ${offset} deletes ${table.name} ${show(key)}, which does not exist, so it is from another log`,
     );
-  return { table: table.name, key, kind: kindOf(before, after), before, after };
+  return { table: table.name, key: copyPlain(key, 'Damaged'), kind: kindOf(before, after), before, after };
 }
 
 function undefinedTable(name: unknown, offset: number): MemoirError {

@@ -1,5 +1,7 @@
 import type { Observable } from 'rxjs';
 
+import { copyGraph } from '../../codecs/values/copy-graph.js';
+import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { DurableStore, type DurableStoreParts } from '../durable-store.js';
 import type { WriterInfo } from '../types/shared-store.js';
 import type { SharedWriter } from './shared-writer.js';
@@ -21,6 +23,11 @@ export class SharedStore extends DurableStore {
 
   get role(): WriterInfo['role'] {
     return this.#parts.election.current.role;
+  }
+
+  /** The body may wait for its turn, or run again, after the caller has changed the options. */
+  override transact(body: AnyBody, options?: AnyTransactOptions): unknown {
+    return super.transact(body, copyGraph(options));
   }
 
   writer(): Observable<WriterInfo> {

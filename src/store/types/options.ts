@@ -84,8 +84,9 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
    */
   readonly strict?: Strict;
   /**
-   * In development (the default), stored rows are frozen, rows with accessors or with symbols as names are refused, and
-   * a fold that uses the clock, random numbers or timers throws `ImpureFold`, as in `purely`.
+   * In development (the default), rows that you read are frozen and have copies of Dates and bytes, rows with accessors
+   * or with symbols as names are refused, and a fold that uses the clock, random numbers or timers throws `ImpureFold`,
+   * as in `purely`.
    */
   readonly mode?: 'development' | 'production';
   /**

@@ -1,3 +1,4 @@
+import { copyGraph } from '../../codecs/values/copy-graph.js';
 import { checkTableName } from '../../codecs/definitions/check-table-name.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
@@ -112,7 +113,7 @@ export function upgrade<const F extends Tables, const T extends Tables, const N 
   const portions = portionsOf(options.portions, old);
   const definition = Object.freeze({ name, from: Object.freeze({ ...from }), to: Object.freeze({ ...to }) });
   const call = run as unknown as UpgradeDefinition['run'];
-  definitions.set(definition, { name, from: old, to, migrate, portions, run: call });
+  definitions.set(definition, { name, from: old, to: definition.to, migrate: copyGraph(migrate), portions, run: call });
   return definition;
 }
 

@@ -1,3 +1,4 @@
+import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { Abort } from '../../platform/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { AnyTransactOptions } from '../transaction-runner.js';
@@ -35,7 +36,8 @@ export function resolveOptions(given: unknown, pinnedBytesDefault: number): Asyn
   const wait = numberFrom0('retry.firstMs', firstMs, 2);
   if (wait === Infinity) throw invalid('retry.firstMs', 'be finite', wait);
   return {
-    commit,
+    // They are used again after the body has waited.
+    commit: copyGraph(commit),
     retry: { times: numberFrom0('retry.times', times, 10), firstMs: wait },
     signal: signal as Abort | undefined,
     pinnedBytesMax: numberFrom0('pinnedBytesMax', pinnedBytesMax, pinnedBytesDefault),

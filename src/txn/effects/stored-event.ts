@@ -1,5 +1,5 @@
 import type { EventDefinition } from '../../codecs/definitions/event.js';
-import { setOwn } from '../../codecs/values/plain-data.js';
+import { cloneData, setOwn } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import type { AnyEvent } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
@@ -39,7 +39,7 @@ function definitionOf(events: EventDefinitions, type: string): readonly [string,
 /** As logs are read: migration steps convert older versions, and the options of fields what has the present one. */
 function convert({ shape, migrations }: EventDefinition, { data, version }: StoredEvent): unknown {
   if (version <= migrations.length)
-    return migrations.slice(version - 1).reduce<unknown>((older, step) => step(older as typeof data), data);
+    return migrations.slice(version - 1).reduce<unknown>((older, step) => step(older as typeof data), cloneData(data));
   if (shape.kind !== 'record') return data;
   const current: Record<string, unknown> = {};
   for (const { name, aliases = [], fallback } of shape.fields) {

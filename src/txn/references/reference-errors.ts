@@ -1,3 +1,4 @@
+import { cloneData } from '../../codecs/values/plain-data.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
@@ -39,7 +40,7 @@ function violation({ reference, row, key, referenced }: BrokenReference, message
     reason: 'ReferenceViolation',
     table,
     key,
-    row,
+    row: cloneData(row),
     referenced: { table: target, key: referenced },
     path: fields.join(','),
   });

@@ -2,7 +2,7 @@ import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { freezePlain } from '../../codecs/values/plain-data.js';
+import { cloneData, freezePlain } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import type { AnyChange } from '../../log/batch.js';
@@ -103,7 +103,7 @@ function checkUniqueKeys(table: TableState, slot: number): void {
 }
 
 function changedSinceError(offset: number, changed: readonly ChangedRow[]): MemoirError {
-  const rows = changed.map(({ table, key }) => ({ table: table.name, key, row: table.rowByKey(key) }));
+  const rows = changed.map(({ table, key }) => ({ table: table.name, key, row: cloneData(table.rowByKey(key)) }));
   const [{ table, key, row }] = rows as [(typeof rows)[0]];
   const others = rows.length === 1 ? '' : `, and ${rows.length - 1} more`;
   return new MemoirError(

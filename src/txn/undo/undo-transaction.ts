@@ -1,5 +1,6 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
+import { handOutBatch } from '../../log/hand-out.js';
 import type { Log } from '../../log/log.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
@@ -84,7 +85,9 @@ export function undoTransaction(
       revertRows(open, parts.transactionParts, changes, undoes, () => {
         if (open.engine.expiring !== undefined) parts.transactionParts.expirer.expire(open);
       });
-      return compensate === undefined ? undefined : (compensate as Compensate)(tx, batch);
+      return compensate === undefined
+        ? undefined
+        : (compensate as Compensate)(tx, handOutBatch(batch, open.development));
     },
     options: {
       ...options,

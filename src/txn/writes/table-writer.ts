@@ -5,7 +5,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import { prefixInterval } from '../../codecs/keys/key-range.js';
 import { compareKeys, toKey, type Key } from '../../codecs/keys/key.js';
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
-import { isPlainObject, refuseHiddenData } from '../../codecs/values/plain-data.js';
+import { cloneData, isPlainObject, refuseHiddenData } from '../../codecs/values/plain-data.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { UntypedTableReader } from '../../projections/queries/table-reader.js';
@@ -82,10 +82,18 @@ export class UntypedTableWriter extends UntypedTableReader {
     const before = (slot < 0 ? undefined : this.table.rows.at(slot)) ?? this.notFound(PRIMARY, own);
     const normal =
       typeof change === 'function'
-        ? this.#normalForm((change as (row: Row) => unknown)(before), before)
+        ? this.#normalForm((change as (row: Row) => unknown)(this.#copyOf(before)), before)
         : this.#patched(before, change);
     this.#checkSameKey(own, before, normal);
     return writeRow(this.#tx, this.table, normal, own, slot);
+  }
+
+  /**
+   * The row for the function of an update: if that changed the stored row, the update would seem to change nothing.
+   * Nested values are copied only if freezing them in development would not reveal such a change.
+   */
+  #copyOf(row: Row): Row {
+    return this.table.definition.hasMutableValues ? cloneData(row) : { ...row };
   }
 
   #delete(key: unknown): boolean {

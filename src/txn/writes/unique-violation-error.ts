@@ -1,5 +1,6 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
+import { cloneData } from '../../codecs/values/plain-data.js';
 import { MemoirError, show } from '../../platform/errors.js';
 
 /** The error for a row whose key in an index is taken by another row. */
@@ -8,6 +9,6 @@ export function uniqueViolation({ name }: { readonly name: string }, index: stri
     'UniqueViolation',
     `${name} already has a row with ${index} ${key.map(show).join(', ')}: ${show(row)}. ` +
       'Update that row, or use another key',
-    { table: name, index, key, row },
+    { table: name, index, key: cloneData(key), row: cloneData(row) },
   );
 }

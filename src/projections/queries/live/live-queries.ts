@@ -11,6 +11,8 @@ import type { OnError } from '../../../log/streams/guarded-subscriber.js';
 import type { SafeSink } from '../../../log/streams/safe-sink.js';
 import { ignoreRejection, isThenable, refusePromise } from '../../../platform/promises.js';
 import type { Subscribers } from '../../../log/streams/subscribers.js';
+import { LastResult, type ResultSource } from './last-result.js';
+import { ProtectedIterator, ProtectedScan } from '../protected-table.js';
 import { ReadRanges, type ReadRange } from './read-ranges.js';
 import { ReadSet, type Read } from '../read-set.js';
 import { ScanIterator } from '../scan-iterator.js';
@@ -165,12 +167,13 @@ export class LiveQueries implements Listener {
       const tracked = this.#parts.views.openTracked(reads, pinned);
       live.ranAt = tracked.view.offset;
       live.isRunning = true;
-      const value = this.#evaluate(live.query, tracked, live.last?.value);
+      const value = this.#evaluate(live.query, tracked, live.last?.copy);
       live.isRunning = false;
       if (live.sink.closed) return;
-      this.#watch(live, reads.reads());
+      const source = { tables: tracked.view.state.tables, reads: reads.reads() };
+      this.#watch(live, source.reads);
       const missed = this.#missedBatch(live);
-      if (missed === undefined) live.emit(value);
+      if (missed === undefined) live.emit(value, source);
       else this.#rerun(live, missed);
     } catch (error) {
       live.sink.error(error);
@@ -229,8 +232,7 @@ class LiveQuery {
   ranges: readonly ReadRange<LiveQuery>[] = [];
   ranAt = -1;
   isRunning = false;
-  /** The newest result. */
-  last: Stamped<unknown> | undefined;
+  last: LastResult | undefined;
 
   constructor(
     readonly query: Query,
@@ -240,12 +242,14 @@ class LiveQuery {
   ) {}
 
   /** Emits a result, unless it equals the last one. */
-  emit(value: unknown): void {
-    const isEqual = this.last !== undefined && this.equal(this.last.value as never, value as never);
+  emit(value: unknown, source: ResultSource): void {
+    const { last, equal } = this;
+    const isEqual =
+      last !== undefined && equal((equal === equalPlain ? last.copy : last.original) as never, value as never);
     refusePromise('equal', isEqual);
     if (isEqual) return;
-    this.last = { offset: this.ranAt, value };
-    this.sink.next(this.last);
+    this.last = new LastResult(value, source, last);
+    this.sink.next({ offset: this.ranAt, value });
   }
 }
 
@@ -253,7 +257,7 @@ class LiveQuery {
 const DEPTH_MAX = 3;
 
 /** What reads the view when it is used. */
-const LAZY = [Scan, ScanIterator, UntypedTableReader, ViewFacade];
+const LAZY = [Scan, ScanIterator, ProtectedScan, ProtectedIterator, UntypedTableReader, ViewFacade];
 
 /**
  * Throws if a result would read the view after it is closed, when reads are no longer recorded.

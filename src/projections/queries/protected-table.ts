@@ -1,0 +1,80 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { isPlainObject } from '../../codecs/values/plain-data.js';
+import { protect } from '../../codecs/values/protect.js';
+import type { UntypedTableReader } from './table-reader.js';
+import type { Page } from './view-types.js';
+
+type Method = (...args: readonly unknown[]) => unknown;
+
+/** The methods that take a range, which may have a `filter`. */
+const WITH_RANGE = new Set<unknown>(['scan', 'first', 'last', 'count', 'page', 'deleteRange']);
+
+/** A scan that returns protected rows. */
+export class ProtectedScan implements Iterable<Row> {
+  readonly #rows: Iterable<Row>;
+
+  constructor(rows: Iterable<Row>) {
+    this.#rows = rows;
+  }
+
+  [Symbol.iterator](): ProtectedIterator {
+    return new ProtectedIterator(this.#rows[Symbol.iterator]());
+  }
+}
+
+export class ProtectedIterator implements IterableIterator<Row> {
+  readonly #rows: Iterator<Row>;
+
+  constructor(rows: Iterator<Row>) {
+    this.#rows = rows;
+  }
+
+  [Symbol.iterator](): this {
+    return this;
+  }
+
+  next(): IteratorResult<Row> {
+    const step = this.#rows.next();
+    return step.done === true ? step : { done: false, value: protect(step.value) };
+  }
+
+  return(): IteratorResult<Row> {
+    return this.#rows.return?.() ?? { done: true, value: undefined };
+  }
+}
+
+/** A subclass of a view or a transaction whose tables hand out protected rows, for development mode. */
+export function withProtectedTables<C extends new (...args: never[]) => object>(Base: C, names: Iterable<string>): C {
+  class Protected extends (Base as new (...args: never[]) => object) {}
+  for (const name of names) {
+    Object.defineProperty(Protected.prototype, name, {
+      get(this: object): UntypedTableReader {
+        return protectTable(Reflect.get(Base.prototype as object, name, this) as UntypedTableReader);
+      },
+      enumerable: true,
+    });
+  }
+  return Object.defineProperty(Protected, 'name', { value: Base.name }) as unknown as C;
+}
+
+/** Rows without Dates and bytes are frozen, which is enough. */
+function protectTable(table: UntypedTableReader): UntypedTableReader {
+  return table.hasMutableValues ? new Proxy(table, { get: protectedMember }) : table;
+}
+
+function protectedMember(table: UntypedTableReader, name: string | symbol): unknown {
+  const member: unknown = Reflect.get(table, name);
+  if (typeof member !== 'function' || name in Object.prototype) return member;
+  return (...args: readonly unknown[]): unknown => {
+    const result = (member as Method).apply(table, WITH_RANGE.has(name) ? args.map(withProtectedFilter) : [...args]);
+    if (name === 'scan') return new ProtectedScan(result as Iterable<Row>);
+    if (name === 'page') return { ...(result as Page<Row>), rows: (result as Page<Row>).rows.map(protect) };
+    return name === 'explain' ? result : protect(result);
+  };
+}
+
+function withProtectedFilter(range: unknown): unknown {
+  if (!isPlainObject(range) || typeof range['filter'] !== 'function') return range;
+  const filter = range['filter'] as (row: Row) => unknown;
+  return { ...range, filter: (row: Row) => filter(protect(row)) };
+}
