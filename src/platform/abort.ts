@@ -5,10 +5,32 @@ export interface Abort {
   removeEventListener?(type: 'abort', listener: () => void): void;
 }
 
+/**
+ * The callbacks of each signal, behind one listener. An `EventTarget` compares a new listener with all it has
+ * (https://dom.spec.whatwg.org/#add-an-event-listener), which takes long if many calls share a signal.
+ */
+const listeners = new WeakMap<Abort, { readonly acts: Set<() => void>; readonly listener: () => void }>();
+
 /** Calls `act` when a signal aborts that has not yet. Returns a function that stops listening. */
 export function onAbort(signal: Abort | undefined, act: () => void): () => void {
-  signal?.addEventListener('abort', act);
-  return () => signal?.removeEventListener?.('abort', act);
+  if (signal === undefined) return () => undefined;
+  const { acts, listener } = listeners.get(signal) ?? listenTo(signal);
+  acts.add(act);
+  return () => {
+    if (!acts.delete(act) || acts.size > 0) return;
+    listeners.delete(signal);
+    signal.removeEventListener?.('abort', listener);
+  };
+}
+
+function listenTo(signal: Abort): { readonly acts: Set<() => void>; readonly listener: () => void } {
+  const acts = new Set<() => void>();
+  const listener = (): void => {
+    for (const act of acts) act();
+  };
+  listeners.set(signal, { acts, listener });
+  signal.addEventListener('abort', listener);
+  return { acts, listener };
 }
 
 /** As an `AbortController` and its signal, but without a `DOMException` for each abort: its stack takes some 20 µs. */

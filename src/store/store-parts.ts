@@ -23,6 +23,7 @@ import type { StoreSettings } from './store-options.js';
 import { WriteMetrics } from './writers/write-metrics.js';
 import type { MetadataContent, StoreMetadata } from '../txn/metadata/store-metadata.js';
 import type { TrackReads } from '../txn/expectation.js';
+import { ChangedKeys } from '../txn/changed-keys.js';
 import { Expirer } from '../txn/expiry/expirer.js';
 import { FacadeClasses } from '../txn/facade-classes.js';
 import { streamOpener } from '../txn/emitted-events.js';
@@ -114,6 +115,7 @@ export function createStoreParts({
     streamState: new StreamState(settings, pending),
     lineage: settings.machine?.lineage,
     trackReads: readTracker({ engine, log, committer, liveQueries, classes }),
+    changedKeys: new ChangedKeys(log, committer),
     expirer: new Expirer({ ...settings, engine, steadyClock }),
   };
   const transactions = new TransactionRunner(transactionParts);

@@ -28,6 +28,9 @@ export class EmittedEvents {
   readonly #heads: StreamHeads;
   /** The last positions of the streams that this transaction has added to. */
   readonly #newHeads = new Map<string, number>();
+  /** The first `#indexed` events by stream; made when a stream is read. */
+  #byStream: Map<string, AnyStreamEvent[]> | undefined;
+  #indexed = 0;
 
   /** @param heads the last position of each stream before the transaction */
   constructor(tx: WriteContext, definitions: EventDefinitions, heads: StreamHeads) {
@@ -39,6 +42,18 @@ export class EmittedEvents {
   /** The last position of a stream, including the events of this transaction. */
   headOf(stream: string): number {
     return this.#newHeads.get(stream) ?? this.#heads.get(stream) ?? 0;
+  }
+
+  /** The events of a stream, as they will be in a batch. Later ones may be added to the result. */
+  inStream(stream: string, batch: Parameters<typeof streamEvent>[0]): readonly AnyStreamEvent[] {
+    for (; this.#indexed < this.list.length; this.#indexed++) {
+      const event = this.list[this.#indexed]!;
+      if (event.stream === undefined) continue;
+      this.#byStream ??= new Map();
+      if (!this.#byStream.has(event.stream)) this.#byStream.set(event.stream, []);
+      this.#byStream.get(event.stream)!.push(streamEvent(batch, event));
+    }
+    return this.#byStream?.get(stream) ?? [];
   }
 
   /** Adds an event. If it is refused, the transaction is as before and can go on. */
@@ -53,7 +68,7 @@ export class EmittedEvents {
       if (isStackFull(error)) throw tx.abort(error);
       tx.statements--;
       const { violations } = tx;
-      if (error instanceof MemoirError && !violations.includes(error)) violations.push(error);
+      if (error instanceof MemoirError && violations.at(-1) !== error) violations.push(error);
       throw error;
     }
   }
@@ -139,9 +154,9 @@ export type OpenStream = (name: string, head: number, own: readonly AnyStreamEve
 /** Opens streams for transactions, which also see the events of pending batches. */
 export function streamOpener(log: MemoryLog, committer: Committer): OpenStream {
   return (name, head, own) => {
-    const tail: AnyStreamEvent[] = [];
-    for (const batch of committer.pendingBatches)
-      for (const event of batch.events) if (event.stream === name) tail.push(streamEvent(batch, event));
-    return new LoggedStream({ log, name, head, tail: [...tail, ...own] });
+    const pending = committer.pendingEvents.of(name);
+    // A stream reads up to its head, so it need not copy a list that may grow.
+    const tail = pending.length === 0 ? own : own.length === 0 ? pending : [...pending, ...own];
+    return new LoggedStream({ log, name, head, tail });
   };
 }

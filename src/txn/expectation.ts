@@ -5,6 +5,7 @@ import type { Log } from '../log/log.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../log/position.js';
 import type { View } from '../projections/queries/view-types.js';
 import type { ConflictCheck } from '../projections/queries/live/conflict-check.js';
+import type { ChangedKeys } from './changed-keys.js';
 import { checkStream } from './emitted-events.js';
 import type { StoreMetadata } from './metadata/store-metadata.js';
 import type { Committer } from './commit/committer.js';
@@ -38,6 +39,7 @@ export interface ExpectationParts {
   /** The first position of a stream that was not truncated. */
   readonly startOf: (stream: string) => number;
   readonly trackReads: TrackReads;
+  readonly changedKeys: ChangedKeys;
 }
 
 /** @throws `Conflict` if an expectation does not hold; `OffsetCompacted` and others if it cannot be checked */
@@ -96,7 +98,7 @@ export function checkStreamPosition(stream: string, is: unknown, head: number, s
   );
 }
 
-function checkQuery(given: object, { log, committer, trackReads }: ExpectationParts): void {
+function checkQuery(given: object, { log, committer, trackReads, changedKeys }: ExpectationParts): void {
   checkOptions('expect', given, ['query', 'since']);
   const { query, since } = given as { readonly query: unknown; readonly since: number | Position };
   if (typeof query !== 'function')
@@ -106,16 +108,11 @@ function checkQuery(given: object, { log, committer, trackReads }: ExpectationPa
   if (offset < log.floor - 1) throw compactedError(log, offset + 1);
   if (offset === committer.head) return;
   const reads = trackReads(query as (view: never) => unknown);
-  for (const batch of batchesAfter(offset, log, committer)) {
+  for (let checked = offset; (checked = changedKeys.skip(checked, reads.reads)) < committer.head; checked++) {
+    const batch = committer.find(checked + 1) ?? log.at(checked + 1);
     const change = reads.firstConflict(batch);
     if (change !== undefined) throw queryConflict(change, batch, offset);
   }
-}
-
-/** The batches after an offset, including pending ones. */
-function* batchesAfter(offset: number, log: Log, committer: Committer): Generator<AnyBatch> {
-  yield* log.read(offset + 1);
-  for (const batch of committer.pendingBatches) if (batch.offset > offset) yield batch;
 }
 
 function queryConflict({ table, key, kind }: AnyChange, { offset }: AnyBatch, since: number): MemoirError {

@@ -10,6 +10,7 @@ import type { Engine } from '../projections/tables/engine.js';
 import type { Retention } from '../projections/history/retention.js';
 import { ignoreRejection, isThenable } from '../platform/promises.js';
 import { changeOf } from './writes/row-change.js';
+import type { ChangedKeys } from './changed-keys.js';
 import type { EventDefinitions, OpenStream } from './emitted-events.js';
 import { checkExpectations, type ExpectationParts, type TrackReads } from './expectation.js';
 import type { FacadeClasses } from './facade-classes.js';
@@ -44,6 +45,7 @@ export interface TransactionRunnerParts {
   /** Replaces the lineage of the log in the page tokens of transactions. */
   readonly lineage?: string | undefined;
   readonly trackReads: TrackReads;
+  readonly changedKeys: ChangedKeys;
   readonly expirer: Expirer;
   /** Undefined if the store has no projections. */
   readonly projector: Projector | undefined;
@@ -94,13 +96,14 @@ export class TransactionRunner {
 
   constructor(parts: TransactionRunnerParts) {
     this.#parts = parts;
-    const { log, committer, metadata, events: definitions, openStream, streamState, trackReads } = parts;
+    const { log, committer, metadata, events: definitions, openStream, streamState, trackReads, changedKeys } = parts;
     const rows = rowsOf(parts.engine);
     this.#events = { definitions, metadata, openStream, streamState, rows };
     this.#expectations = {
       log,
       committer,
       metadata,
+      changedKeys,
       startOf: (stream) => streamState.startOf(stream, rows),
       trackReads: (query) => this.forbidDuring(() => trackReads(query)),
     };

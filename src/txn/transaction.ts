@@ -1,7 +1,6 @@
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { stackFull } from '../platform/stack-guard.js';
 import type { AnyEvent, Meta } from '../log/batch.js';
-import { streamEvent } from '../log/streams/event-stream.js';
 import type { Engine } from '../projections/tables/engine.js';
 import { UntypedTableReader } from '../projections/queries/table-reader.js';
 import {
@@ -184,9 +183,7 @@ export class OpenTransaction implements WriteContext {
   /** A stream, including the events that this transaction has emitted so far. */
   stream(name: unknown): TransactionStream {
     checkStream(name);
-    const { list } = this.emitted;
-    const batch = { offset: this.offset, at: this.at, id: this.id, meta: this.meta };
-    const own = list.filter(({ stream }) => stream === name).map((event) => streamEvent(batch, event));
+    const own = this.emitted.inStream(name, this);
     const { openStream, streamState, rows } = this.#events!;
     const logged = openStream(name, this.emitted.headOf(name), own);
     const truncated = (): number => this.truncations?.get(name) ?? 1;

@@ -1,3 +1,5 @@
+import { OffsetHeap } from '../../platform/offset-heap.js';
+
 /** A reader that prevents history from being removed. */
 export interface Holder {
   readonly kind: 'view' | 'cursor';
@@ -19,13 +21,15 @@ export type Pin = Omit<Holder, 'bytes'>;
 /** The open views, which pin row versions, and the followers that pin the batches they have not read yet. */
 export class Pins {
   readonly #clock: () => number;
-  readonly #views = new Set<Pin>();
+  readonly #views = new OffsetHeap<Pin>();
   readonly #followers = new Set<Pin>();
-  /** Cached, since views are opened and closed far more often than this one changes. */
-  oldestView: Pin | undefined;
 
   constructor(clock: () => number) {
     this.#clock = clock;
+  }
+
+  get oldestView(): Pin | undefined {
+    return this.#views.oldest;
   }
 
   /** Searched on each call: the offsets of followers change. */
@@ -53,21 +57,18 @@ export class Pins {
   addView(offset: number, label: string): Pin {
     const pin: Pin = { kind: 'view', label, since: this.#clock(), offset };
     this.#views.add(pin);
-    if (this.oldestView === undefined || offset < this.oldestView.offset) this.oldestView = pin;
     return pin;
   }
 
   /** Returns true if the view was the oldest one, so that history may have become removable. */
   removeView(pin: Pin): boolean {
+    const wasOldest = pin === this.#views.oldest;
     this.#views.delete(pin);
-    if (pin !== this.oldestView) return false;
-    this.oldestView = oldestOf(this.#views);
-    return true;
+    return wasOldest;
   }
 
   clearViews(): void {
     this.#views.clear();
-    this.oldestView = undefined;
   }
 
   /** @param next returns the offset of the next batch that the follower reads */

@@ -20,6 +20,8 @@ export interface AsyncTableContext extends ReferenceContext {
 
 type Arguments = readonly [unknown?, unknown?];
 
+const ALL_WRITES = { version: Infinity, savepoint: Infinity };
+
 /**
  * A table as the body of `transactAsync` sees it: the state at its begin, with its own writes over it. Statements run
  * on the own writes. What they depend on is copied there before, and recorded as read.
@@ -61,7 +63,8 @@ export class AsyncTable extends UntypedTableReader {
     const plan = this.planFor(args, {});
     // Later writes are not visible to the scan, as in any transaction.
     const version = own.all.engine.captureVersion();
-    return { [Symbol.iterator]: () => this.#merge(own, plan, version, true) };
+    const { savepoint } = own.all.engine;
+    return { [Symbol.iterator]: () => this.#merge(own, plan, true, { version, savepoint }) };
   }
 
   override explain(...args: Arguments): Explanation {
@@ -121,21 +124,29 @@ export class AsyncTable extends UntypedTableReader {
   }
 
   protected override pass(plan: ScanPlan): RowIterator {
-    return this.#own === undefined ? super.pass(plan) : this.#merge(this.#own, plan, Infinity, true);
+    return this.#own === undefined ? super.pass(plan) : this.#merge(this.#own, plan, true);
   }
 
   protected override iterate(plan: ScanPlan): RowIterator {
-    return this.#own === undefined ? super.iterate(plan) : this.#merge(this.#own, plan, Infinity, false);
+    return this.#own === undefined ? super.iterate(plan) : this.#merge(this.#own, plan, false);
   }
 
-  /** @param version says which of the own writes to include */
-  #merge(own: OwnTable, plan: ScanPlan, version: number, isRecorded: boolean): RowIterator {
+  /** @param seen says which of the own writes to include */
+  #merge(own: OwnTable, plan: ScanPlan, isRecorded: boolean, seen = ALL_WRITES): RowIterator {
+    const { version, savepoint } = seen;
+    const { engine, hidden } = own.all;
     const viewed: ScanPlan = { ...plan, limit: Infinity, filter: undefined };
     const index = own.table.registry.find(plan.index.plan.name, Infinity);
-    const rows = new ScanIterator(viewed);
+    const rows = new ScanIterator({ ...viewed, interval: hidden.narrow(plan, savepoint) });
     if (isRecorded) this.#context.readSet.addScan(viewed, rows);
     const written = new ScanIterator({ ...viewed, table: own.table, index, version });
-    return new MergedIterator(plan, rows, written, (row) => own.has(this.table.keyOf(row), version));
+    let isAtStart = true;
+    return new MergedIterator(plan, rows, written, (row) => {
+      const isHidden = own.has(this.table.keyOf(row), version);
+      isAtStart &&= isHidden;
+      if (isAtStart) hidden.record(plan, rows.lastKey!, engine.savepoint);
+      return isHidden;
+    });
   }
 
   /**

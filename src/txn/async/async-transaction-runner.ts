@@ -1,4 +1,3 @@
-import { onAbort, type Abort } from '../../platform/abort.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { TimeSlice } from '../../platform/time-slices.js';
@@ -12,6 +11,7 @@ import type { PublicTransaction } from '../transaction.js';
 import type { AsyncFacade } from './async-facade.js';
 import { resolveOptions, type AsyncOptions } from './async-options.js';
 import { OpenAsyncTransaction } from './open-async-transaction.js';
+import { abortedError, OpenTransactions } from './open-transactions.js';
 import type { ReadConflict } from './read-conflict.js';
 
 export interface AsyncTransactionParts extends TransactionRunnerParts {
@@ -56,9 +56,11 @@ const SLICE_MS = 5;
  */
 export class AsyncTransactionRunner {
   readonly #parts: AsyncTransactionParts;
+  readonly #open: OpenTransactions;
 
   constructor(parts: AsyncTransactionParts) {
     this.#parts = parts;
+    this.#open = new OpenTransactions(parts);
   }
 
   /** Implements `transactAsync`. */
@@ -96,7 +98,7 @@ export class AsyncTransactionRunner {
       meta,
       takeId: (...given) => this.#takeId(call, ...given),
     });
-    const stopWatching = this.#watch(tx, call.options);
+    const stopWatching = this.#open.add(tx, call.options);
     try {
       const result = await tx.run(() => call.body(new classes.AsyncTransaction(tx)));
       const check = tx.check();
@@ -130,26 +132,6 @@ export class AsyncTransactionRunner {
       stopWatching();
       tx.end();
     }
-  }
-
-  /** Keeps the history that the transaction needs, and ends it when it cannot go on. Returns a function that stops. */
-  #watch(tx: OpenAsyncTransaction, { label, pinnedBytesMax, signal }: AsyncOptions): () => void {
-    const { retention, feed, log } = this.#parts;
-    const offset = Math.min(tx.offset, log.head);
-    const pin = retention.pinTransaction(offset, label);
-    const remove = feed.add({
-      deliver: () => {
-        if (pin.bytes() > pinnedBytesMax) tx.fail(historyFull(label, offset, pinnedBytesMax, pin.bytes()));
-      },
-      reset: () => void tx.giveUp({ what: 'the store was restored', fields: {} }),
-      end: () => void tx.fail(new MemoirError('StoreClosed', `the store closed before ${label} was committed`)),
-    });
-    const stopListening = onAbort(signal, () => void tx.fail(abortedError(signal!)));
-    return () => {
-      stopListening();
-      remove();
-      pin.release();
-    };
   }
 
   /** Takes a number in a batch of its own: a number that was only promised could be given out again after a crash. */
@@ -200,18 +182,4 @@ function outOfRuns({ what, fields }: ReadConflict, runs: number): MemoirError {
       `last, ${what}. Read less, await less, or raise retry.times`,
     fields,
   );
-}
-
-function historyFull(holder: string, offset: number, limit: number, actual: number): MemoirError {
-  return new MemoirError(
-    'HistoryFull',
-    `${show(holder)} keeps ${actual} bytes of history since offset ${offset}, and its pinnedBytesMax is ${limit}: ` +
-      'await less in its body, or raise the limit',
-    { holder, offset, limit, actual },
-  );
-}
-
-function abortedError(signal: Abort): MemoirError {
-  const { reason } = signal as { readonly reason?: unknown };
-  return new MemoirError('WaitAborted', 'the transaction was aborted before its commit', { cause: reason });
 }

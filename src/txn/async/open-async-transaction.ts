@@ -121,10 +121,19 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
   }
 
   check(): ReadCheck {
-    const { engine, committer } = this.#start.parts;
+    const { engine, committer, changedKeys } = this.#start.parts;
     const { readSet: reads, offset } = this;
     const reverts = this.#reverts ?? committer.reverts;
-    return new ReadCheck({ engine, committer, reads, offset, reverts, streams: this.#streams, indexes: this.#indexes });
+    return new ReadCheck({
+      engine,
+      committer,
+      changedKeys,
+      reads,
+      offset,
+      reverts,
+      streams: this.#streams,
+      indexes: this.#indexes,
+    });
   }
 
   /** Repeats all that was written in another transaction. */

@@ -5,6 +5,7 @@ import type { Engine } from '../../projections/tables/engine.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { UntypedTableWriter } from '../writes/table-writer.js';
 import type { OpenTransaction } from '../transaction.js';
+import { HiddenRanges } from './hidden-ranges.js';
 
 /** The effect of a statement: a row to store, or the keys of those to delete. */
 export type Write =
@@ -51,6 +52,7 @@ export class OwnWrites {
   readonly #loads: OwnTable[] = [];
   /** The effects of all statements, in order, to repeat them at the commit. */
   readonly list: Write[] = [];
+  readonly hidden = new HiddenRanges();
 
   /**
    * @param tx a transaction on an engine without tables: each is added when it is needed
@@ -115,7 +117,8 @@ export class OwnWrites {
     this.engine.endTransaction();
   }
 
-  #forgetSince({ loads, writes }: Mark): void {
+  #forgetSince({ savepoint, loads, writes }: Mark): void {
+    this.hidden.forgetAfter(savepoint);
     this.list.length = writes;
     while (this.#loads.length > loads) this.#loads.pop()!.copied--;
   }

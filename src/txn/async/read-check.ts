@@ -4,6 +4,7 @@ import type { TableIndex } from '../../projections/indexes/table-index.js';
 import { ConflictCheck } from '../../projections/queries/live/conflict-check.js';
 import type { ReadSet } from '../../projections/queries/read-set.js';
 import type { Engine } from '../../projections/tables/engine.js';
+import type { ChangedKeys } from '../changed-keys.js';
 import type { Committer } from '../commit/committer.js';
 import type { ReadConflict } from './read-conflict.js';
 import type { StreamReads } from './stream-reads.js';
@@ -11,6 +12,7 @@ import type { StreamReads } from './stream-reads.js';
 export interface ReadCheckParts {
   readonly engine: Engine;
   readonly committer: Committer;
+  readonly changedKeys: ChangedKeys;
   readonly reads: ReadSet;
   readonly streams: StreamReads;
   /** The offset of the state that was read. */
@@ -44,10 +46,12 @@ export class ReadCheck {
     return this.#checked === this.#parts.committer.head;
   }
 
-  /** Compares the next batch. */
+  /** Compares the next batch that may conflict. */
   step(): ReadConflict | undefined {
-    const { committer, reads } = this.#parts;
+    const { committer, reads, changedKeys } = this.#parts;
     this.#ranges ??= new ConflictCheck(reads.reads());
+    this.#checked = changedKeys.skip(this.#checked, this.#ranges.reads);
+    if (this.isDone) return undefined;
     const batch = committer.find(++this.#checked);
     if (batch === undefined) return REVERTED;
     const change = this.#ranges.firstConflict(batch);

@@ -51,10 +51,7 @@ export class StreamReads implements StreamHeads {
 
   /** The offset of the last batch with an event of a stream; 0 if the log has none. */
   #lastOffset(stream: string, head: number): number {
-    let offset = this.#log.streams.atOrBefore(stream, head)?.offset ?? 0;
-    for (const batch of this.#committer.pendingBatches)
-      if (batch.events.some((event) => event.stream === stream)) ({ offset } = batch);
-    return offset;
+    return (this.#committer.pendingEvents.of(stream).at(-1) ?? this.#log.streams.atOrBefore(stream, head))?.offset ?? 0;
   }
 }
 

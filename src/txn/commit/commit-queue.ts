@@ -24,6 +24,8 @@ import { CommitCounts, type Committer } from './committer.js';
 import { encodeBatch } from './encode-batch.js';
 import type { LogSharing } from './log-sharing.js';
 import type { PendingBatch as Pending } from './pending-batch.js';
+import { PendingEvents } from './pending-events.js';
+import { rejectWaiters, type Waiter } from './waiter.js';
 
 export interface CommitQueueParts {
   /** The durable log. */
@@ -46,15 +48,6 @@ export interface CommitQueueParts {
   readonly sharing?: LogSharing;
 }
 
-/** A caller that waits for the batches up to an offset. */
-interface Waiter {
-  readonly offset: number;
-  /** True if the batch at the offset is the caller's own. */
-  readonly own: boolean;
-  readonly resolve: () => void;
-  readonly reject: (error: MemoirError) => void;
-}
-
 /** The largest group of batches that is appended at once, in bytes. A single batch may be larger. */
 const GROUP_BYTES = 1 << 22;
 
@@ -66,6 +59,7 @@ const GROUP_BYTES = 1 << 22;
 export class CommitQueue implements Committer {
   readonly #parts: CommitQueueParts;
   readonly #pending: Pending[] = [];
+  readonly pendingEvents = new PendingEvents(this.#pending);
   readonly #waiters: Waiter[] = [];
   #pendingBytes = 0;
   /** The encoded batch between `prepare` and `commit`. */
@@ -330,7 +324,7 @@ export class CommitQueue implements Committer {
     if (answered.aborted) return;
     this.#unanswered = timedOutError(ms, this.#parts.sharing!.lastFailure());
     this.#revertFrom(group.length);
-    this.#rejectWaiters(group, this.#unanswered);
+    rejectWaiters(this.#waiters.splice(0), group, this.#unanswered);
   }
 
   /** As many of the oldest pending batches as share a schema and fit into `GROUP_BYTES`; at least one. */
@@ -385,14 +379,6 @@ export class CommitQueue implements Committer {
     }
     this.#exclusive?.cancel(hasMoved ? failure : abortedError(failure));
     if (hasMoved) this.takeBack(() => failure);
-    else this.#rejectWaiters(group, failure);
-  }
-
-  /** Rejects callers of the group with the log's error, and the others with `Aborted`. */
-  #rejectWaiters(group: readonly Pending[], failure: MemoirError): void {
-    for (const { offset, own, reject } of this.#waiters.splice(0)) {
-      const found = own ? group.find(({ batch }) => batch.offset === offset) : undefined;
-      reject(found === undefined ? abortedError(failure) : commitError(found.batch, failure));
-    }
+    else rejectWaiters(this.#waiters.splice(0), group, failure);
   }
 }

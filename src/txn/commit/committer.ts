@@ -2,6 +2,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Feed } from '../../log/memory/feed.js';
 import type { Log } from '../../log/log.js';
 import type { Retention } from '../../projections/history/retention.js';
+import { PendingEvents } from './pending-events.js';
 
 /** What a store has committed since it was opened. Batches of other processes do not count. */
 export class CommitCounts {
@@ -27,6 +28,7 @@ export interface Committer {
   readonly version: number;
   /** The batches that are not in the log yet, oldest first. */
   readonly pendingBatches: Iterable<AnyBatch>;
+  readonly pendingEvents: PendingEvents;
   /** How often pending batches were reverted. Only happens if other processes write to the log, too. */
   readonly reverts: number;
   readonly counts: CommitCounts;
@@ -52,6 +54,7 @@ export interface Committer {
 /** For stores in memory: a batch is in the log, and subscribers have received it, before `transact` returns. */
 export class MemoryCommitter implements Committer {
   readonly pendingBatches: readonly AnyBatch[] = [];
+  readonly pendingEvents = new PendingEvents([]);
   readonly reverts = 0;
   readonly counts = new CommitCounts();
   readonly pendingBytes = 0;

@@ -93,7 +93,7 @@ export class StateStream implements AnyStream {
     const { rows, own } = this.#source;
     for (let position = reverse ? to : from; position >= from && position <= to; position += reverse ? -1 : 1) {
       if (position > this.#storedHead) {
-        yield own[position - this.#storedHead - 1]!;
+        yield { ...own[position - this.#storedHead - 1]! };
         continue;
       }
       const row = rows(EVENTS_TABLE, [this.name, position]) as EventRow | undefined;

@@ -7,7 +7,7 @@ import type { Read } from '../read-set.js';
 export class ConflictCheck {
   readonly #ranges = new ReadRanges<true>();
 
-  constructor(reads: readonly Read[]) {
+  constructor(readonly reads: readonly Read[]) {
     for (const read of reads) this.#ranges.add(read, true);
   }
 

@@ -1,0 +1,50 @@
+/** A set in the order of insertion that also knows an item with the lowest offset. Offsets must not change. */
+export class OffsetHeap<A extends { readonly offset: number }> {
+  /** A binary heap, and the position of each item in it. */
+  readonly #heap: A[] = [];
+  readonly #positions = new Map<A, number>();
+
+  get oldest(): A | undefined {
+    return this.#heap[0];
+  }
+
+  [Symbol.iterator](): IterableIterator<A> {
+    return this.#positions.keys();
+  }
+
+  add(item: A): void {
+    this.#place(item, this.#heap.length);
+  }
+
+  delete(item: A): void {
+    const position = this.#positions.get(item);
+    if (position === undefined) return;
+    this.#positions.delete(item);
+    const last = this.#heap.pop()!;
+    if (last !== item) this.#place(last, position);
+  }
+
+  clear(): void {
+    this.#heap.length = 0;
+    this.#positions.clear();
+  }
+
+  /** Puts an item into a free position, or further up or down where it belongs. */
+  #place(item: A, free: number): void {
+    const heap = this.#heap;
+    let at = free;
+    for (let parent; at > 0 && heap[(parent = (at - 1) >> 1)]!.offset > item.offset; at = parent)
+      this.#put(heap[parent]!, at);
+    for (let child; at >= free && (child = 2 * at + 1) < heap.length; at = child) {
+      if (child + 1 < heap.length && heap[child + 1]!.offset < heap[child]!.offset) child++;
+      if (heap[child]!.offset >= item.offset) break;
+      this.#put(heap[child]!, at);
+    }
+    this.#put(item, at);
+  }
+
+  #put(item: A, at: number): void {
+    this.#heap[at] = item;
+    this.#positions.set(item, at);
+  }
+}

@@ -1,0 +1,41 @@
+import { streamEvent, type AnyStreamEvent } from '../../log/streams/event-stream.js';
+import type { PendingBatch } from './pending-batch.js';
+
+/** Finds the events of a stream in the pending batches, without reading all of them for each stream. */
+export class PendingEvents {
+  readonly #pending: readonly PendingBatch[];
+  /** By the oldest pending batch, so that an index goes when that batch is in the log or was reverted. */
+  readonly #indexes = new WeakMap<PendingBatch, Index>();
+
+  /** @param pending the array that its owner adds batches to and removes them from */
+  constructor(pending: readonly PendingBatch[]) {
+    this.#pending = pending;
+  }
+
+  /** The events of a stream, oldest first. Later ones may be added to the result. */
+  of(stream: string): readonly AnyStreamEvent[] {
+    const pending = this.#pending;
+    const [oldest] = pending;
+    if (oldest === undefined) return [];
+    let index = this.#indexes.get(oldest);
+    if (index === undefined || index.newest !== pending[index.count - 1])
+      this.#indexes.set(oldest, (index = { byStream: new Map(), count: 0, newest: undefined }));
+    for (; index.count < pending.length; index.count++) {
+      index.newest = pending[index.count]!;
+      const { batch } = index.newest;
+      for (const event of batch.events) {
+        if (event.stream === undefined) continue;
+        if (!index.byStream.has(event.stream)) index.byStream.set(event.stream, []);
+        index.byStream.get(event.stream)!.push(streamEvent(batch, event));
+      }
+    }
+    return index.byStream.get(stream) ?? [];
+  }
+}
+
+interface Index {
+  readonly byStream: Map<string, AnyStreamEvent[]>;
+  /** The number of batches that it has, and the newest of them. */
+  count: number;
+  newest: PendingBatch | undefined;
+}
