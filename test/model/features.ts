@@ -23,6 +23,7 @@ import { references } from './features/references.js';
 import { reopening } from './features/reopening.js';
 import { restore } from './features/restore.js';
 import { rows } from './features/rows.js';
+import { streamsAsState } from './features/streams-as-state.js';
 import { undo } from './features/undo.js';
 
 /** Temporary: features with known faults, which are being mended. */
@@ -37,6 +38,7 @@ export const features = [
   expiry,
   clock,
   events,
+  streamsAsState,
   ids,
   expectations,
   pending,

@@ -120,14 +120,17 @@ const stateMachines: Open = async (site, snapshot) => {
   const restore = async (bytes: Uint8Array): Promise<void> => {
     for (const node of nodes) await node.restore(bytes);
   };
+  // Raft uses some indexes for itself.
+  const apply = (data: Uint8Array) => {
+    const entry = { index: leader.appliedIndex + 2, term: 1, data };
+    return nodes.map((node) => node.apply(entry));
+  };
   if (snapshot !== undefined) await restore(snapshot);
+  if ('streamsAsState' in site.options()) for (const data of leader.setupEntries({ at: site.now() })) apply(data);
   return {
     ...deploymentOf(...nodes.map((node) => node.store).toReversed()),
     transact(body) {
-      const data = leader.encode('run', bodies.push(body) - 1, { at: site.now() });
-      // Raft uses some indexes for itself.
-      const entry = { index: leader.appliedIndex + 2, term: 1, data };
-      const [answer, other] = nodes.map((node) => node.apply(entry));
+      const [answer, other] = apply(leader.encode('run', bodies.push(body) - 1, { at: site.now() }));
       expectMatch('the answer of another node', other, answer);
       if (answer?.status === 'accepted') return { offset: answer.offset, result: answer.value };
       throw new Refusal(answer?.status === 'rejected' ? answer.code : String(answer?.status));

@@ -19,6 +19,8 @@ export interface Entry {
   readonly written: readonly string[];
   /** The last number of the sequence. */
   readonly sequence: number;
+  /** The first position of each stream that was truncated. */
+  readonly starts?: Readonly<Record<string, number>> | undefined;
   /** It had neither changes nor events when it was appended. */
   readonly isEmpty?: boolean;
   /** For the batch of an erasure: the present rows that it has changed, as `table/key`. */
@@ -127,6 +129,7 @@ export class Draft {
   readonly events: Event[] = [];
   written: readonly string[] = [];
   sequence: number;
+  starts: Entry['starts'];
   /** Codes with which the store may refuse the transaction, although the model does not. */
   readonly mayFailWith: string[] = [];
 
@@ -134,7 +137,7 @@ export class Draft {
     readonly model: Model,
     readonly at: number,
   ) {
-    ({ state: this.state, sequence: this.sequence } = model.last);
+    ({ state: this.state, sequence: this.sequence, starts: this.starts } = model.last);
     this.expire();
     this.found = this.state;
     this.written = [];
@@ -149,7 +152,12 @@ export class Draft {
       nextId: () => ++this.sequence,
       stream: (name) => {
         const events = [...this.model.events(), ...this.events].filter(({ stream }) => stream === name);
-        return { head: events.length, read: () => events };
+        const start = (): number => this.starts?.[name] ?? 1;
+        return {
+          head: events.length,
+          read: () => events.slice(start() - 1),
+          truncate: (before) => void (this.starts = { ...this.starts, [name]: Math.max(start(), before) }),
+        };
       },
     };
     return new Proxy(tools as Tx, { get: (own, name: string) => own[name] ?? this.#writer(name) });
@@ -178,8 +186,8 @@ export class Draft {
   }
 
   toEntry(more: Partial<Entry> = {}): Entry {
-    const { at, events, found, state, written, sequence } = this;
-    return { at, events, found, state, written, sequence, ...more };
+    const { at, events, found, state, written, sequence, starts } = this;
+    return { at, events, found, state, written, sequence, starts, ...more };
   }
 
   #writer(table: string): Writer {
