@@ -20,7 +20,7 @@ export interface Log {
    * another batch.
    */
   readonly discontinuities: number;
-  /** Increases when values begin to be erased from batches, and when all of them are gone; odd in between. */
+  /** Increases when the batch of an erasure is appended, and when all old values are gone; odd in between. */
   readonly erasures: number;
   /** The oldest readable batch; `head + 1` if there is none. */
   readonly floor: number;

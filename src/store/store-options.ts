@@ -3,6 +3,7 @@ import { isObject } from '../codecs/values/codec.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
 import { eventDefinitionsOf, type EventDefinition } from '../codecs/definitions/event.js';
 import type { Events } from '../codecs/definitions/event-types.js';
+import { personalRules, type PersonalRule } from '../codecs/definitions/personal-fields.js';
 import { checkQuota } from '../codecs/definitions/check-quota.js';
 import { definitionOf, type TableDefinition } from '../codecs/definitions/table.js';
 import { checkTableName } from '../codecs/definitions/check-table-name.js';
@@ -45,10 +46,12 @@ export interface StoreSettings extends Required<
     | 'history'
     | 'limits'
     | 'streamsAsState'
+    | 'personalMeta'
   >
 > {
   readonly history: HistorySettings;
   readonly migrate: unknown;
+  readonly personalMeta: readonly PersonalRule[];
   readonly upgrades: readonly UpgradeDefinition[];
   readonly drop: DroppedTables;
   readonly unknownFields: UnknownFieldShapes;
@@ -105,6 +108,7 @@ const NAMES = new Set([
   'drop',
   'limits',
   'expiry',
+  'personalMeta',
   ...Object.keys(LIMITS),
 ]);
 
@@ -145,6 +149,7 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
   return {
     ...resolveDefinitions(options, isReadOnly),
     isReadOnly,
+    personalMeta: personalRules('personalMeta', options.personalMeta) ?? [],
     development: mode === 'development',
     purityCheckEvery: purityCheckInterval(options.checkPurity),
     ...{ clock, lineage, filterRows, codec, snapshot, migrate: copyGraph(migrate), stateHash, expiry },

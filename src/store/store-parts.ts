@@ -27,6 +27,9 @@ import { ChangedKeys } from '../txn/changed-keys.js';
 import { Expirer } from '../txn/expiry/expirer.js';
 import { FacadeClasses } from '../txn/facade-classes.js';
 import { streamOpener } from '../txn/emitted-events.js';
+import { Erasures } from '../txn/erasures.js';
+import type { StoreErasure } from './erasure/erasure-plan.js';
+import { IncompleteStates } from '../txn/projection-build/incomplete-states.js';
 import { ProjectionGaps } from '../txn/projection-build/projection-gaps.js';
 import { Projector } from '../txn/projector.js';
 import { StreamState } from '../txn/stream-state/stream-state.js';
@@ -73,21 +76,17 @@ export interface StoreParts {
   /** Undefined if the store has no effects. */
   readonly outbox: OutboxReader | undefined;
   readonly gaps: ProjectionGaps;
+  readonly incomplete: IncompleteStates;
+  readonly erasures: Erasures<StoreErasure>;
   readonly schema: SchemaChanges;
   /** The encoding of a snapshot with this content under the current schema. */
   readonly snapshotLayout: LayoutFor;
 }
 
 /** Creates the parts of a store and connects them. */
-export function createStoreParts({
-  settings,
-  engine,
-  log,
-  metadata,
-  pending = metadata,
-  gaps = new ProjectionGaps(settings.projections),
-  createCommitter,
-}: StorePartsInit): StoreParts {
+export function createStoreParts(init: StorePartsInit): StoreParts {
+  const { settings, engine, log, metadata, createCommitter } = init;
+  const { pending = metadata, gaps = new ProjectionGaps(settings.projections) } = init;
   const { keep, history, pinnedBytesMax, clock, onError, development, projections, constraints } = settings;
   const { elapsed, pause, reclaimer, steadyClock } = platform;
   if (metadata.hash !== undefined) metadata.hash.log = log;
@@ -99,8 +98,9 @@ export function createStoreParts({
   const projector = projections.length === 0 ? undefined : new Projector(projections, settings);
   const tableNames = new Set(engine.tables.keys());
   const classes = new FacadeClasses(tableNames, derivedTables(settings), development);
-  const checkTable = gaps.check.bind(gaps);
-  const views = new ViewFactory({ engine, log, retention, reconstruction, classes, reclaimer, checkTable });
+  const incomplete = new IncompleteStates({ log, metadata, projections, check: gaps.check.bind(gaps) });
+  const erasures = new Erasures<StoreErasure>(log);
+  const views = new ViewFactory({ engine, log, retention, reconstruction, classes, reclaimer, incomplete });
   feed.add(views);
   const outbox = settings.outbox && new OutboxReader({ outbox: settings.outbox, log, feed, views });
   feed.add(new BackgroundEncoder({ log, codec: createSegmentCodec(written, development), elapsed, pause }));
@@ -111,7 +111,8 @@ export function createStoreParts({
     ...{ engine, log, committer, retention, clock, classes, development },
     ...{ metadata: pending, events: settings.events, limits: settings, projector, outbox: settings.outbox },
     upgrades: settings.upgrades,
-    openStream: streamOpener(log, committer),
+    erasures,
+    openStream: streamOpener(log, committer, erasures),
     streamState: new StreamState(settings, pending),
     lineage: settings.machine?.lineage,
     trackReads: readTracker({ engine, log, committer, liveQueries, classes }),
@@ -132,6 +133,8 @@ export function createStoreParts({
   return {
     ...{ settings, engine, log, feed, retention, subscribers, reconstruction, views, liveQueries, streams },
     ...{ metadata, transactions, transactionParts, committer, projector, outbox, gaps, schema, snapshotLayout },
+    incomplete,
+    erasures,
     ...{ writes: new WriteMetrics(), allMetadata: pending === metadata ? [metadata] : [metadata, pending] },
   };
 }

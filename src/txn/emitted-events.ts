@@ -9,6 +9,7 @@ import type { AnyEvent } from '../log/batch.js';
 import { handOutEvent } from '../log/hand-out.js';
 import type { MemoryLog } from '../log/memory/memory-log.js';
 import { LoggedStream, streamEvent, type AnyStreamEvent } from '../log/streams/event-stream.js';
+import type { Erasures } from './erasures.js';
 import type { Committer } from './commit/committer.js';
 import { batchTooLarge, type WriteContext } from './writes/write-context.js';
 
@@ -152,11 +153,18 @@ export function refusal(event: string, error: unknown): MemoirError {
 export type OpenStream = (name: string, head: number, own: readonly AnyStreamEvent[]) => LoggedStream;
 
 /** Opens streams for transactions, which also see the events of pending batches. */
-export function streamOpener(log: MemoryLog, committer: Committer): OpenStream {
+export function streamOpener(log: MemoryLog, committer: Committer, erasures: Erasures): OpenStream {
   return (name, head, own) => {
-    const pending = committer.pendingEvents.of(name);
+    const pending = erasures.isRunning ? scrubbedEvents(name, committer, erasures) : committer.pendingEvents.of(name);
     // A stream reads up to its head, so it need not copy a list that may grow.
     const tail = pending.length === 0 ? own : own.length === 0 ? pending : [...pending, ...own];
-    return new LoggedStream({ log, name, head, tail });
+    return new LoggedStream({ log, name, head, tail, scrubbed: erasures.scrubbed });
   };
+}
+
+/** The pending events of a stream, without what the running erasure removes from them. */
+function scrubbedEvents(name: string, committer: Committer, { scrubbed }: Erasures): readonly AnyStreamEvent[] {
+  return Array.from(committer.pendingBatches, scrubbed).flatMap((batch) =>
+    batch.events.filter(({ stream }) => stream === name).map((event) => streamEvent(batch, event)),
+  );
 }

@@ -5,8 +5,10 @@ import type { Log } from '../log/log.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../log/position.js';
 import type { View } from '../projections/queries/view-types.js';
 import type { ConflictCheck } from '../projections/queries/live/conflict-check.js';
+import { tablesOf } from '../projections/queries/read-set.js';
 import type { ChangedKeys } from './changed-keys.js';
 import { checkStream } from './emitted-events.js';
+import { erasureConflict } from './metadata/erases.js';
 import type { StoreMetadata } from './metadata/store-metadata.js';
 import type { Committer } from './commit/committer.js';
 
@@ -98,7 +100,8 @@ export function checkStreamPosition(stream: string, is: unknown, head: number, s
   );
 }
 
-function checkQuery(given: object, { log, committer, trackReads, changedKeys }: ExpectationParts): void {
+function checkQuery(given: object, parts: ExpectationParts): void {
+  const { log, committer, trackReads, changedKeys } = parts;
   checkOptions('expect', given, ['query', 'since']);
   const { query, since } = given as { readonly query: unknown; readonly since: number | Position };
   if (typeof query !== 'function')
@@ -113,6 +116,16 @@ function checkQuery(given: object, { log, committer, trackReads, changedKeys }: 
     const change = reads.firstConflict(batch);
     if (change !== undefined) throw queryConflict(change, batch, offset);
   }
+  const erased = erasureConflict(parts, offset, () => tablesOf(reads.reads));
+  if (erased !== undefined) throw erasedError(erased, offset);
+}
+
+function erasedError(
+  { table, offset }: { readonly table: string; readonly offset: number },
+  since: number,
+): MemoirError {
+  const message = `the expected query reads ${table}, from which batch ${offset} erased values after offset ${since}`;
+  return new MemoirError('Conflict', `${message}: read again and retry`, { table, offset, requested: since });
 }
 
 function queryConflict({ table, key, kind }: AnyChange, { offset }: AnyBatch, since: number): MemoirError {

@@ -198,6 +198,12 @@ export class Projector {
     return again;
   }
 
+  /** Folds changes into one projection, and not into those that read its tables. */
+  foldInto(name: string, tx: OpenTransaction, changes: readonly AnyChange[]): void {
+    const one = this.#all.find(({ definition }) => definition.name === name)!;
+    if (!this.#suspended.has(name)) foldOne(one, tx, changes, []);
+  }
+
   #fold(tx: OpenTransaction, own: readonly AnyChange[], events: readonly AnyEvent[]): readonly AnyChange[] {
     const { engine } = tx;
     let changes = own;

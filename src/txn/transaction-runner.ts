@@ -23,6 +23,7 @@ import type { StreamState } from './stream-state/stream-state.js';
 import { rowsOf } from './stream-state/stream-tables.js';
 import type { Projector } from './projector.js';
 import type { Committer } from './commit/committer.js';
+import type { Erasures } from './erasures.js';
 import type { Expirer } from './expiry/expirer.js';
 import { quotaError } from './writes/quota-error.js';
 import { deferredError } from './references/check-references.js';
@@ -47,6 +48,7 @@ export interface TransactionRunnerParts {
   readonly trackReads: TrackReads;
   readonly changedKeys: ChangedKeys;
   readonly expirer: Expirer;
+  readonly erasures: Erasures;
   /** Undefined if the store has no projections. */
   readonly projector: Projector | undefined;
   /** Undefined if the store has no effects. */

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expectTypeOf, it } from 'vitest';
 
-import { createStore, table } from 'memoir';
+import { createStore, event, table } from 'memoir';
 
 const Person = t.intersection([t.strict({ id: t.string, email: t.string }), t.partial({ phone: t.string })]);
 const people = table(Person, { primaryKey: 'id' });
@@ -17,6 +17,17 @@ describe('the types of erase', () => {
       const receipt = await store.erase({ table: 'people', key: 'p1' }, { fields: { email: '', phone: undefined } });
       expectTypeOf(receipt.batches).toEqualTypeOf<readonly number[]>();
       await store.erase({ table: 'visits', key: [1, 2] });
+    });
+  });
+
+  it('check declarations of personal fields against the event', () => {
+    const Data = t.strict({ person: t.string, age: t.number });
+    compiled('personal', () => {
+      event(Data, { personal: { table: 'people', key: ({ person }) => person, fields: { age: 0 } } });
+      // @ts-expect-error the event has no such field
+      event(Data, { personal: { table: 'people', key: 'id', fields: {} } });
+      // @ts-expect-error the field is a number
+      event(Data, { personal: { table: 'people', key: 'person', fields: { age: '' } } });
     });
   });
 

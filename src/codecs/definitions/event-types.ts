@@ -1,4 +1,5 @@
 import type { Codec, TypeOf } from '../values/codec.js';
+import type { PersonalFields } from './personal-fields.js';
 import type { FieldNotes, Input } from './table-types.js';
 
 /** The domain events of a store: the codec of each type's data, by the name of the type. */
@@ -20,12 +21,12 @@ interface EventOf<N, D> {
   readonly position: number | undefined;
 }
 
-/** The result of `event`: the codec of an event's data, with options for reading older logs. */
+/** The result of `event`: the codec of an event's data, with its options. */
 export interface EventCodec<D> extends Codec {
   readonly is: (value: unknown) => value is D;
 }
 
-/** Options for reading an event type from older logs. */
+/** Options for reading an event type from older logs, and for erasing it. */
 export interface EventOptions<D> {
   /** Former names of the type. */
   readonly aliases?: readonly string[];
@@ -36,4 +37,9 @@ export interface EventOptions<D> {
    * step, or 1 without steps. Steps must be pure functions.
    */
   readonly migrate?: { readonly [version: number]: (data: never) => unknown };
+  /**
+   * Which fields are personal, and whose they are; a list if they belong to several persons, and an empty one if there
+   * are none. `erase` then replaces exactly these. Default: it searches the data for old texts.
+   */
+  readonly personal?: NoInfer<PersonalFields<D> | readonly PersonalFields<D>[]>;
 }

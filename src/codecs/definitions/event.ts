@@ -5,6 +5,7 @@ import type { EventCodec, EventOptions } from './event-types.js';
 import { toMemoirError } from '../bytes/value-error.js';
 import { checkAliases, withFieldOptions } from '../schema/field-options.js';
 import { normalizer, type Normalize } from '../values/validate-and-copy.js';
+import { personalRules, type PersonalRule } from './personal-fields.js';
 import { dataFields } from './row-fields.js';
 import { shapeOf } from '../shapes/shape-from-codec.js';
 import type { Shape } from '../shapes/shape.js';
@@ -17,16 +18,20 @@ export interface EventDefinition {
   readonly aliases: readonly string[];
   /** The steps to versions 2, 3 …, in order. */
   readonly migrations: readonly MigrationStep[];
+  /** Undefined if the type does not declare its personal fields. */
+  readonly personal: readonly PersonalRule[] | undefined;
 }
 
-const eventOptions = new WeakMap<object, { readonly codec: Codec; readonly options: EventOptions<unknown> }>();
+type AnyEventOptions = Omit<EventOptions<unknown>, 'personal'> & { readonly personal?: unknown };
+
+const eventOptions = new WeakMap<object, { readonly codec: Codec; readonly options: AnyEventOptions }>();
 
 /**
- * Defines an event type with options for reading older logs. If the type has never changed, pass its codec alone to
- * `events` instead.
+ * Defines an event type with options for reading older logs, or with personal fields. If it needs neither, pass its
+ * codec alone to `events` instead.
  *
  * @param codec an io-ts codec of an object, as for the rows of a table
- * @param options former names, defaults for older data, and migration steps; see {@link EventOptions}
+ * @param options former names, defaults for older data, migration steps and personal fields; see {@link EventOptions}
  * @returns the codec to pass in `events`
  * @throws `DefinitionInvalid` with the path of the problem and what to do about it
  *
@@ -46,9 +51,9 @@ const eventOptions = new WeakMap<object, { readonly codec: Codec; readonly optio
 export function event<C extends Codec>(codec: C, options: EventOptions<TypeOf<C>>): EventCodec<TypeOf<C>> {
   const { name, is, decode, encode } = codecOf('codec', codec);
   if (!isObject(options))
-    throw invalid('options', 'the second argument of event() must be { aliases, fields, migrate }');
-  const extra = Object.keys(options).find((key) => !['aliases', 'fields', 'migrate'].includes(key));
-  if (extra !== undefined) throw invalid(extra, 'is not an option of event(): use aliases, fields, migrate');
+    throw invalid('options', 'the second argument of event() must be { aliases, fields, migrate, personal }');
+  const extra = Object.keys(options).find((key) => !['aliases', 'fields', 'migrate', 'personal'].includes(key));
+  if (extra !== undefined) throw invalid(extra, 'is not an option of event(): use aliases, fields, migrate, personal');
   const result = Object.freeze({ name, is, decode, encode }) as EventCodec<TypeOf<C>>;
   eventOptions.set(result, { codec, options: copyGraph(options) });
   // Compile now, so that errors point to this call.
@@ -80,7 +85,8 @@ function codecOf(path: string, value: unknown): Codec {
   return value as unknown as Codec;
 }
 
-function compile(codec: Codec, { aliases = [], fields, migrate }: EventOptions<unknown> = {}): EventDefinition {
+function compile(codec: Codec, options: AnyEventOptions = {}): EventDefinition {
+  const { aliases = [], fields, migrate, personal } = options;
   const known = dataFields(codec, 't.strict, t.type or t.partial');
   try {
     return {
@@ -88,6 +94,7 @@ function compile(codec: Codec, { aliases = [], fields, migrate }: EventOptions<u
       shape: withFieldOptions(shapeOf(codec), fields, known),
       aliases: checkAliases('aliases', aliases),
       migrations: checkMigrationSteps('migrate', migrate),
+      personal: personalRules('personal', personal, [...known.byName.keys()]),
     };
   } catch (error) {
     throw toMemoirError(error, 'codec');

@@ -242,7 +242,6 @@ export class MemoryLog implements Log {
    * @param mayChange false for encoded batches that certainly stay
    */
   *erase(change: (batch: AnyBatch) => AnyBatch, mayChange: (bytes: Uint8Array) => boolean): Generator<undefined> {
-    this.erasures++;
     for (const segment of [...this.#segments.keys()]) {
       const stored = this.#segments.get(segment);
       // A segment that is being encoded is encoded again.
@@ -252,7 +251,6 @@ export class MemoryLog implements Log {
       else stored?.forEach((batch, i) => (stored[i] = batch && changed(batch, change, mayChange)));
       yield undefined;
     }
-    this.erasures++;
   }
 
   /** Sets the lineage of a replica that was created before the log it reads from existed. */

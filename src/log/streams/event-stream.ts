@@ -62,6 +62,8 @@ export interface StreamSource {
   readonly head: number;
   /** The newest events, which are not in the log yet, in order. */
   readonly tail: readonly AnyStreamEvent[];
+  /** Removes values from a batch that are erased, but that the log may still have. */
+  readonly scrubbed?: (batch: AnyBatch) => AnyBatch;
 }
 
 export class LoggedStream {
@@ -70,8 +72,10 @@ export class LoggedStream {
   readonly #log: MemoryLog;
   readonly #tail: readonly AnyStreamEvent[];
   readonly #lineage: string;
+  readonly #scrubbed: (batch: AnyBatch) => AnyBatch;
 
-  constructor({ log, name, head, tail }: StreamSource) {
+  constructor({ log, name, head, tail, scrubbed = (batch) => batch }: StreamSource) {
+    this.#scrubbed = scrubbed;
     this.name = name;
     this.head = head;
     this.#log = log;
@@ -115,8 +119,9 @@ export class LoggedStream {
       next = reverse ? location.position - 1 : location.position + 1;
       if ('event' in location) yield cloneData(location.event);
       else {
-        if (batch?.offset !== location.offset) batch = this.#log.at(location.offset);
-        yield streamEvent(batch, batch.events[location.indexInBatch]!);
+        if (batch?.offset !== location.offset) batch = this.#scrubbed(this.#log.at(location.offset));
+        const event = batch.events[location.indexInBatch]!;
+        if (event.stream !== undefined) yield streamEvent(batch, event);
       }
     }
   }

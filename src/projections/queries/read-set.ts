@@ -8,6 +8,10 @@ export interface Read {
   readonly interval: KeyInterval;
 }
 
+export function tablesOf(reads: readonly Read[]): readonly string[] {
+  return [...new Set(reads.map(({ index }) => index.place.table))];
+}
+
 /** The index ranges that a query has read. A scan that stopped early counts up to the last row that it returned. */
 export class ReadSet {
   readonly #reads: Read[] = [];

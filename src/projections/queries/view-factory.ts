@@ -17,8 +17,8 @@ export interface ViewFactoryParts {
   readonly reconstruction: StateReconstruction;
   readonly classes: { readonly View: typeof ViewFacade };
   readonly reclaimer: Reclaimer;
-  /** Throws if a table is not up to date at an offset. */
-  readonly checkTable: (table: string, offset: number) => void;
+  /** Gives a new view its check, which throws if a table is not up to date at an offset. */
+  readonly incomplete: { tableCheck(): (table: string, offset: number) => void };
 }
 
 function keepPinned(): void {
@@ -124,7 +124,7 @@ export class ViewFactory implements Listener {
   }
 
   #facadeOf(view: PinnedView): ViewFacade {
-    view.checkTable = this.#parts.checkTable;
+    view.checkTable = this.#parts.incomplete.tableCheck();
     return new this.#parts.classes.View(view);
   }
 

@@ -6,8 +6,8 @@ import type { OutboxWriter } from './outbox-writer.js';
 /** The result of a delivery that is over, or was given up. */
 export interface DeliveryOutcome {
   readonly key: string;
-  /** Undefined if it was successful. */
-  readonly parked: { readonly attempts: number; readonly error: string } | undefined;
+  /** Undefined if it was successful. The text of the error is made when it is written, without what is erased then. */
+  readonly parked: { readonly attempts: number; readonly error: () => string } | undefined;
 }
 
 export interface DeliveryRecorderParts {
@@ -75,7 +75,8 @@ export class DeliveryRecorder {
           const deliveries = tx.writer(DELIVERIES_TABLE);
           for (const { key, parked } of outcomes) {
             if (parked === undefined) deliveries.delete(key);
-            else if (deliveries.has(key)) deliveries.update(key, { parked: { at: tx.at, ...parked } });
+            else if (deliveries.has(key))
+              deliveries.update(key, { parked: { at: tx.at, attempts: parked.attempts, error: parked.error() } });
           }
         });
         return true;

@@ -6,6 +6,7 @@ import { refusePromise } from '../../platform/promises.js';
 import type { AnyEvent } from '../../log/batch.js';
 import type { EffectDefinition } from '../../txn/effects/effect.js';
 import { storedEvent } from '../../txn/effects/stored-event.js';
+import type { Erasures, ErasuresSince } from '../../txn/erasures.js';
 import { seededRandom } from '../../txn/seeded-random.js';
 import type { DeliveryQueue, QueuedDelivery } from './delivery-queue.js';
 import type { DeliveryRecorder } from './delivery-recorder.js';
@@ -16,6 +17,7 @@ export interface EffectRunnerParts {
   readonly definition: EffectDefinition;
   readonly reader: OutboxReader;
   readonly recorder: DeliveryRecorder;
+  readonly erasures: Erasures;
   /** Whether this process may begin deliveries. */
   readonly mayRun: () => boolean;
   readonly onError: (error: unknown) => void;
@@ -84,6 +86,11 @@ export class EffectRunner {
     for (const { stopping } of this.#runs) stopping.abort();
   }
 
+  /** Tells handlers to stop whose deliveries have lost erased values. They are called again without these. */
+  stopErased(keys: ReadonlySet<unknown>): void {
+    for (const { key, stopping } of this.#runs) if (keys.has(key)) stopping.abort();
+  }
+
   get #queue(): DeliveryQueue {
     return this.#parts.reader.queueOf(this.#parts.definition.name);
   }
@@ -109,12 +116,13 @@ export class EffectRunner {
   async #run(run: Run): Promise<void> {
     const { recorder, mayRun } = this.#parts;
     const attempt = run.delivery!.attempts + 1;
+    const erased = this.#parts.erasures.fromNow();
     const failure = await this.#attempt(run, attempt);
     let waitMs: number | undefined;
     if (failure === undefined) await recorder.record({ key: run.key, parked: undefined });
     else if (!run.stopping.signal.aborted) {
       if (run.delivery !== undefined) run.delivery.attempts = attempt;
-      if (!this.#canRetry(failure, attempt)) await this.#park(run.key, failure, attempt);
+      if (!this.#canRetry(failure, attempt)) await this.#park(run.key, failure, attempt, erased);
       // If there will be no other attempt here, the store need not wait to close.
       else if (mayRun()) waitMs = this.#waitAfter(attempt);
     }
@@ -178,14 +186,19 @@ export class EffectRunner {
     return Math.min(firstMs * 2 ** (attempt - 1), maxMs) * (0.5 + random / 2);
   }
 
-  async #park(key: string, { error }: Failure, attempts: number): Promise<void> {
+  async #park(key: string, { error }: Failure, attempts: number, erased: ErasuresSince): Promise<void> {
     const { definition, recorder, onError } = this.#parts;
     const { name } = definition;
-    const text = messageOf(error).slice(0, ERROR_LENGTH_MAX).toWellFormed();
+    const message = messageOf(error);
+    const text = (): string =>
+      erased()
+        .reduce((left, one) => one.text(left), message)
+        .slice(0, ERROR_LENGTH_MAX)
+        .toWellFormed();
     // Otherwise, it is due again when the store is next open.
     if (!(await recorder.record({ key, parked: { attempts, error: text } }))) return;
     const times = attempts === 1 ? 'its only attempt' : `${attempts} attempts`;
-    const what = `the effect ${name} has parked a delivery after ${times}: ${text}`;
+    const what = `the effect ${name} has parked a delivery after ${times}: ${text()}`;
     const fields = { reason: 'EffectFailed', id: key, cause: error } as const;
     onError(
       new MemoirError('ProjectionFailed', `${what}. Call store.effects.retry or skip with its key, ${key}`, fields),

@@ -3,6 +3,7 @@ import { platform } from '../../platform/platform.js';
 import { settlesWithin } from '../../platform/settles-within.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
+import { erasesOf } from '../../txn/metadata/erases.js';
 import type { StoreParts } from '../store-parts.js';
 import type { StoreWriter } from '../writers/store-writer.js';
 import { DeliveryRecorder } from './delivery-recorder.js';
@@ -45,6 +46,7 @@ export class OutboxProcessor implements Listener {
   constructor(parts: StoreParts, reader: OutboxReader, storeWriter: Pick<StoreWriter, 'commit'>) {
     this.#parts = parts;
     this.#reader = reader;
+    const { erasures } = parts;
     const { onError } = parts.settings;
     const writer = new OutboxWriter(parts, storeWriter);
     this.control = new OutboxControl({ reader, writer, idle: async () => this.#idle() });
@@ -54,7 +56,11 @@ export class OutboxProcessor implements Listener {
       const recorder = new DeliveryRecorder({ effect: name, writer, isActive, onError });
       const mayRun = (): boolean => !this.#isClosing && reader.isRunning(name) && reader.formerLog(name) === undefined;
       const onEnd = (): void => this.#advanced();
-      return { name, recorder, runner: new EffectRunner({ definition, reader, recorder, mayRun, onError, onEnd }) };
+      return {
+        name,
+        recorder,
+        runner: new EffectRunner({ definition, reader, recorder, erasures, mayRun, onError, onEnd }),
+      };
     });
     reader.isRunning = (effect) =>
       this.#isActive && !reader.isElsewhere(effect) && this.#effects.some(({ name }) => name === effect);
@@ -77,9 +83,14 @@ export class OutboxProcessor implements Listener {
     lease.start();
   }
 
-  deliver({ changes }: AnyBatch): void {
+  deliver(batch: AnyBatch): void {
+    const { changes } = batch;
     const { tables } = this.#reader.outbox;
     if (!changes.some(({ table }) => tables.has(table))) return;
+    if (erasesOf(batch) !== undefined) {
+      const keys = new Set(changes.filter(({ table }) => tables.has(table)).map(({ key }) => key));
+      for (const { runner } of this.#effects) runner.stopErased(keys);
+    }
     for (const { name, runner } of this.#effects) if (this.#reader.isElsewhere(name)) runner.stop();
     this.#wake();
     this.#advanced();

@@ -4,6 +4,8 @@ import { readSchema, type StoreSchema } from '../../codecs/schema/store-schema.j
 import type { TableState } from '../../projections/tables/table-state.js';
 import { tupleOf } from '../../log/batch.js';
 import type { Entry } from '../../log/byte-log.js';
+import { caseVariants, foldCase } from './letter-case.js';
+import { escapeForPattern } from './text-search.js';
 
 /** True if encoded batches may have something to erase. */
 export type ByteSearch = (bytes: Uint8Array) => boolean;
@@ -11,22 +13,39 @@ export type ByteSearch = (bytes: Uint8Array) => boolean;
 /** A regular expression with more texts gets slower than decoding. */
 const TEXTS_MAX = 1000;
 
+/** The start of a text is enough to find it. A long one would exceed the size limit of regular expressions. */
+const LENGTH_MAX = 32;
+
 /** Each byte becomes one character, so that the search functions of strings can be used. They are much faster. */
 const bytesAsText = new TextDecoder('latin1');
+const encoder = new TextEncoder();
+
+export const EVERYTHING: ByteSearch = () => true;
 
 /**
- * Searches encoded batches for texts, which is much faster than decoding them. Both codecs write strings in UTF-8,
- * JSON with escapes. Finds too much rather than too little.
+ * Searches encoded batches for texts in any letter case, which is much faster than decoding them. Both codecs write
+ * strings in UTF-8, JSON with escapes. Finds too much rather than too little.
  */
 export function byteSearch(texts: readonly string[]): ByteSearch {
-  if (texts.length > TEXTS_MAX) return () => true;
+  if (texts.length > TEXTS_MAX) return EVERYTHING;
   if (texts.length === 0) return () => false;
-  const encoder = new TextEncoder();
-  const forms = new Set(texts.flatMap((text) => [text, JSON.stringify(text).slice(1, -1)]));
-  const encoded = Array.from(forms, (form) => bytesAsText.decode(encoder.encode(form)));
-  const escaped = encoded.map((form) => form.replaceAll(/[\\^$.*+?()[\]{}|/]/g, String.raw`\$&`));
-  const pattern = new RegExp(escaped.join('|'));
+  const forms = new Set(texts.flatMap((text) => [text, JSON.stringify(text).slice(1, -1)]).map(foldCase));
+  const pattern = new RegExp(
+    Array.from(forms, (form) => Array.from(form).slice(0, LENGTH_MAX).map(inAnyCase).join('')).join('|'),
+  );
   return (bytes) => pattern.test(bytesAsText.decode(bytes));
+}
+
+/** A regular expression for the bytes of a character in any letter case. */
+function inAnyCase(folded: string): string {
+  const forms = caseVariants(folded).map((one) => escapeForPattern(bytesAsText.decode(encoder.encode(one))));
+  return forms.length === 1 ? forms[0]! : `(?:${forms.join('|')})`;
+}
+
+/** Searches for the changes of rows, and of those that refer to them. */
+export function rowSearch(rows: readonly { table: TableState; key: unknown }[]): ByteSearch {
+  const texts = rows.map(({ table, key }) => textOfKey(table, key));
+  return texts.includes(undefined) ? EVERYTHING : byteSearch(texts as string[]);
 }
 
 /** A text that each encoded change of a row has; undefined if there is none, as with a number as key. */

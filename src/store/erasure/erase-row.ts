@@ -1,32 +1,27 @@
-import { equalPlain } from '../../codecs/values/equality.js';
-import { freezePlain } from '../../codecs/values/plain-data.js';
-import type { AnyBatch, AnyChange, Meta } from '../../log/batch.js';
-import type { RewrittenFiles } from '../../log/byte-log.js';
+import { cloneData } from '../../codecs/values/plain-data.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { LogRewrite, RewrittenFiles } from '../../log/byte-log.js';
+import { handOutBatch } from '../../log/hand-out.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { inSlices } from '../../platform/time-slices.js';
-import { ERASURE_SEQUENCE } from '../../txn/metadata/reserved-sequences.js';
-import { quotaError } from '../../txn/writes/quota-error.js';
-import { deferredError } from '../../txn/references/check-references.js';
-import { changeOf } from '../../txn/writes/row-change.js';
-import type { OpenTransaction } from '../../txn/transaction.js';
 import type { StoreParts } from '../store-parts.js';
 import type { ErasureReceipt } from '../types/erasure.js';
-import { byteSearch, textOfKey } from './byte-search.js';
-import { checkReplacements } from './check-replacements.js';
-import { eraseCopies } from './erase-copies.js';
-import { eraseFromMemory } from './erase-from-memory.js';
-import type { ErasureLog } from './erasure-log.js';
-import type { ErasurePlan } from './erasure-plan.js';
-import { OldTexts } from './old-texts.js';
-import { checkErasure, isDerivedIn, planErasure, writeErasure, type ErasureRequest } from './plan-erasure.js';
-import { Scrubber } from './scrubber.js';
-
-/** Length of a time slice, in ms. */
-const SLICE_MS = 8;
+import { eraseFromMemory, erasureOf } from './erase-from-memory.js';
+import { NO_FILES, type ErasureLog } from './erasure-log.js';
+import { LISTED_MAX } from './findings.js';
+import { searchedFollowers } from './follower-erasure.js';
+import { forEachInSlices, History } from './history.js';
+import { checkErasure, type ErasureRequest } from './plan-erasure.js';
+import { PreparedErasure, type ErasureAttempt } from './prepared-erasure.js';
+import { ProjectionCorrections } from './projection-corrections.js';
+import type { Scrubber } from './scrubber.js';
+import type { StoredErasure } from './stored-log-change.js';
 
 /** Attempts to erase a row that others change meanwhile. */
 const ATTEMPTS = 10;
+
+/** Later attempts ignore the values that other rows get meanwhile, which could prevent the erasure for ever. */
+const ATTEMPTS_WITH_OTHERS = 3;
 
 /** What no store can reach. */
 const NOT_REACHED = [
@@ -44,111 +39,117 @@ export async function eraseRow(
 ): Promise<ErasureReceipt> {
   const request = checkErasure(parts, target, options);
   return erasureLog.alone(async () => {
-    for (let left = ATTEMPTS; left > 0; left--) {
-      const receipt = await attempt(parts, erasureLog, request);
-      if (receipt !== undefined) return receipt;
+    const failed = new Set<string>();
+    for (let attempts = 0; attempts < ATTEMPTS;) {
+      parts.streams.checkOpen();
+      const history = new History(parts, erasureLog);
+      const projections = new ProjectionCorrections(parts, history, failed);
+      const attempt = { parts, request, history, projections };
+      try {
+        const receipt = await (request.isDryRun
+          ? dryRun(attempt, erasureLog)
+          : erase(attempt, erasureLog, attempts < ATTEMPTS_WITH_OTHERS));
+        if (receipt !== undefined) return receipt;
+        attempts++;
+      } catch (error) {
+        const names = projections.failedBy(error);
+        if (names.length === 0) throw error;
+        for (const name of names) failed.add(name);
+      } finally {
+        history.close();
+      }
     }
-    const { table, key } = request;
-    const message = `${table.name} ${show(key)} was changed whenever it was about to be erased: try again later`;
-    throw new MemoirError('Conflict', message, { table: table.name, key: table.toPrimaryKey(key) });
+    throw conflictError(request);
   });
 }
 
-/** Returns undefined if the row has got other values before they could be erased. */
-async function attempt(
-  parts: StoreParts,
+async function dryRun(attempt: ErasureAttempt, erasureLog: ErasureLog): Promise<ErasureReceipt> {
+  const { parts, history } = attempt;
+  const handOut = (batch: AnyBatch): AnyBatch => handOutBatch(batch, parts.settings.development);
+  const preview: { before: AnyBatch; after: AnyBatch }[] = [];
+  const prepared = await PreparedErasure.prepare(attempt, (before, after) => {
+    if (preview.length < LISTED_MAX) preview.push({ before: handOut(before), after: handOut(after) });
+  });
+  await erasureLog.rehearse(storedErasure(attempt, prepared));
+  history.close();
+  const receipt = receiptOf(attempt, prepared.scrubber, parts.committer.head + 1);
+  return { ...receipt, at: parts.transactions.now(), files: cloneData(NO_FILES), preview: preview as never };
+}
+
+/** Writes the log again, and commits the erasure. Returns undefined if it must be prepared again. */
+async function erase(
+  attempt: ErasureAttempt,
   erasureLog: ErasureLog,
-  request: ErasureRequest,
+  comparesOthers: boolean,
 ): Promise<ErasureReceipt | undefined> {
-  const { log, streams, retention } = parts;
-  streams.checkOpen();
-  // Keeps the batches that are appended meanwhile.
-  const pin = retention.pinTransaction(log.head, 'erase()');
-  let scrubber: Scrubber | undefined;
-  let files: RewrittenFiles | undefined;
+  const { parts, history } = attempt;
+  const prepared = await PreparedErasure.prepare(attempt);
+  const { scrubber } = prepared;
+  const rewrite = await erasureLog.rewrite(storedErasure(attempt, prepared));
+  const step = async (): Promise<Committed | undefined> =>
+    prepared.isCurrent(comparesOthers) ? commit(parts, prepared, erasureLog, rewrite) : undefined;
+  let committed: Committed | undefined;
   try {
-    const texts = new OldTexts(request.table, request.key, request.fields);
-    const { head } = log;
-    const keyText = textOfKey(request.table, request.key);
-    const batches = erasureLog.batches(keyText === undefined ? () => true : byteSearch([keyText]));
-    for await (const batch of batches) texts.addBatch(batch);
-    const plan = planErasure(parts, request, texts);
-    scrubber = new Scrubber(plan, parts);
-    files = await commitErasure(parts, erasureLog, request, { texts, head, plan, scrubber });
+    await forEachInSlices(prepared.catchUp(parts.log.head));
+    committed = await (erasureLog.repeat?.(step) ?? step());
   } finally {
-    pin.release();
+    if (committed === undefined) await rewrite?.cancel();
   }
-  if (files === undefined) return undefined;
-  // Followers that wait for the batch get it as it was committed.
-  await platform.pause();
-  for await (const _ of inSlices(eraseFromMemory(parts, scrubber), SLICE_MS, platform));
-  const { last: offset, changed, remaining } = scrubber;
-  return {
-    ...{ offset, at: log.timeOf(offset), files },
-    batches: [...changed].filter((one) => one !== offset).sort((a, b) => a - b),
-    remaining: [...remaining.values()],
-    holders: retention.holders().filter((holder) => holder.kind === 'view' && holder.offset < offset),
-    notReached: NOT_REACHED,
-  };
-}
-
-interface PreparedErasure {
-  readonly texts: OldTexts;
-  /** The newest batch that `texts` has. */
-  readonly head: number;
-  readonly plan: ErasurePlan;
-  readonly scrubber: Scrubber;
-}
-
-/** Writes the log again, and commits the erasure. Returns undefined if the row has changed meanwhile. */
-async function commitErasure(
-  parts: StoreParts,
-  erasureLog: ErasureLog,
-  request: ErasureRequest,
-  { texts, head, plan, scrubber }: PreparedErasure,
-): Promise<RewrittenFiles | undefined> {
-  const { committer } = parts;
-  scrubber.check = checkReplacements(parts);
-  const rewrite = await erasureLog.rewrite(scrubber, request.table.name);
+  if (committed === undefined) return undefined;
+  const { files, at, end } = committed;
   try {
-    // From here to the commit, nothing else runs.
-    for (let offset = head + 1; offset <= committer.head; offset++) texts.addBatch(committer.find(offset)!);
-    if (equalPlain(plan, planErasure(parts, request, texts))) {
-      // The log must not find out that a replacement does not fit while it appends.
-      for (let offset = head + 1; offset <= committer.head; offset++) scrubber.batch(committer.find(offset)!);
-      scrubber.last = committer.head + 1;
-      scrubber.check = undefined;
-      return await erasureLog.commit(() => appendErasure(parts, request, plan, scrubber), rewrite);
-    }
+    history.close();
+    // Followers that wait for the batch get it as it was committed.
+    await platform.pause();
+    await forEachInSlices(eraseFromMemory(parts, scrubber, scrubber.last));
+  } finally {
+    end(true);
+  }
+  return { ...receiptOf(attempt, scrubber, scrubber.last), at, files: cloneData(files) };
+}
+
+interface Committed {
+  readonly files: RewrittenFiles;
+  readonly at: number;
+  /** Call when the store no longer has the values in memory. */
+  readonly end: (isCommitted: boolean) => void;
+}
+
+async function commit(
+  { erasures }: StoreParts,
+  prepared: PreparedErasure,
+  erasureLog: ErasureLog,
+  rewrite: LogRewrite | undefined,
+): Promise<Committed> {
+  const end = erasures.begin(erasureOf([prepared.scrubber]));
+  try {
+    let batch: AnyBatch | undefined;
+    const files = await erasureLog.commit(() => (batch = prepared.append()), rewrite);
+    return { files, at: batch!.at, end };
   } catch (error) {
-    await rewrite?.cancel();
+    end(false);
     throw error;
   }
-  await rewrite?.cancel();
-  return undefined;
 }
 
-/** Commits the transaction that changes the row and what projections have copied from it. */
-function appendErasure(parts: StoreParts, request: ErasureRequest, plan: ErasurePlan, scrubber: Scrubber): AnyBatch {
-  const { table, key, fields } = request;
-  const erases: Record<string, unknown> = { table: table.name, key, old: plan };
-  if (fields !== undefined) erases['fields'] = Object.keys(fields);
-  const meta: Meta = { ...request.meta, erases };
-  const work = (tx: OpenTransaction): readonly AnyChange[] => {
-    const { engine } = tx;
-    writeErasure(tx, request);
-    const own = engine.changes(changeOf);
-    const broken = engine.references && deferredError(tx, engine.references, own);
-    if (broken !== undefined) throw broken;
-    parts.projector?.recordVersions(tx);
-    parts.projector?.fold(tx, own, []);
-    for (const name of engine.tables.keys()) if (isDerivedIn(parts)(name)) eraseCopies(tx, name, scrubber);
-    const exceeded = engine.quotas && quotaError(engine, engine.quotas);
-    if (exceeded !== undefined) throw exceeded;
-    if (fields === undefined) erases['rows'] = table.rowCountAt(Infinity);
-    if (tx.development) freezePlain(meta);
-    tx.recordSequence(ERASURE_SEQUENCE, tx.offset);
-    return engine.changes(changeOf);
+function storedErasure({ request }: ErasureAttempt, prepared: PreparedErasure): StoredErasure {
+  return { scrubber: prepared.scrubber, table: request.table.name, reach: (offset) => prepared.reach(offset) };
+}
+
+function receiptOf({ parts, projections }: ErasureAttempt, { findings }: Scrubber, offset: number) {
+  return {
+    offset,
+    batches: [...findings.changed].filter((one) => one !== offset).sort((a, b) => a - b),
+    refolded: projections.refolded.map(({ name }) => name),
+    searched: [...projections.searched.map(({ name }) => name), ...searchedFollowers(parts)],
+    unsure: findings.doubts,
+    remaining: cloneData(findings.remaining),
+    holders: parts.retention.holders().filter((holder) => holder.kind === 'view' && holder.offset < offset),
+    notReached: [...NOT_REACHED],
   };
-  return parts.transactions.append(work, meta);
+}
+
+function conflictError({ table, key }: ErasureRequest): MemoirError {
+  const message = `${table.name} ${show(key)} was changed whenever it was about to be erased: try again later`;
+  return new MemoirError('Conflict', message, { table: table.name, key: table.toPrimaryKey(key) });
 }

@@ -4,49 +4,36 @@ import type { ByteLog, Entry, LogRewrite, RewrittenFiles, WrittenSchema } from '
 import { offsetOfBody } from '../../log/format/frame.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
-import { platform } from '../../platform/platform.js';
-import { inSlices } from '../../platform/time-slices.js';
 import { decodeBatches } from '../recovery/read-log.js';
 import { logReadOptions } from '../recovery/recover-store.js';
 import type { StoreParts } from '../store-parts.js';
 import { entrySearch, type ByteSearch } from './byte-search.js';
-import type { Scrubber } from './scrubber.js';
-import { StoredLogChange } from './stored-log-change.js';
+import { batchesInMemory, forEachInSlices, type BatchSource } from './history.js';
+import { StoredLogChange, type StoredErasure } from './stored-log-change.js';
 
 /** How an erasure reaches the batches of a store, wherever they are. */
-export interface ErasureLog {
+export interface ErasureLog extends BatchSource {
   /** Runs an erasure while there is no other one, no restore, and no snapshot of the log. */
   alone<A>(work: () => Promise<A>): Promise<A>;
-  /** The batches up to the present head. May leave out those for whose bytes `isWanted` returns false. */
-  batches(isWanted: ByteSearch): AsyncIterable<AnyBatch> | Iterable<AnyBatch>;
-  /** Prepares the files of the log, if it has any. @throws (rejects) `OptionInvalid` if that is impossible */
-  rewrite(scrubber: Scrubber, table: string): Promise<LogRewrite | undefined>;
+  /** Prepares the files of the log, if it has any. */
+  rewrite(change: StoredErasure): Promise<LogRewrite | undefined>;
+  /** Finds what `rewrite` would find and refuse, without writing anything. */
+  rehearse(change: StoredErasure): Promise<void>;
+  /** Runs the last step of an erasure, and again if another process has written to the log first. */
+  repeat?<A>(step: () => Promise<A>): Promise<A>;
   /** Commits the batch that `append` makes together with the prepared files. */
   commit(append: () => AnyBatch, rewrite: LogRewrite | undefined): RewrittenFiles | Promise<RewrittenFiles>;
 }
 
-/** Length of a time slice, in ms. */
-const SLICE_MS = 8;
-
-const NO_FILES: RewrittenFiles = { rewritten: [], removed: [] };
-
-function* scrubbed(log: StoreParts['log'], scrubber: Scrubber): Generator<undefined> {
-  for (const batch of log.search(scrubber.mayChange)) {
-    scrubber.batch(batch);
-    yield undefined;
-  }
-}
+export const NO_FILES: RewrittenFiles = { rewritten: [], removed: [] };
 
 /** For a store in memory. @param alone see `ErasureLog` */
-export function memoryErasureLog({ log }: StoreParts, alone: ErasureLog['alone']): ErasureLog {
+export function memoryErasureLog(parts: StoreParts, alone: ErasureLog['alone']): ErasureLog {
   return {
+    ...batchesInMemory(parts),
     alone,
-    batches: (isWanted) => log.search(isWanted),
-    async rewrite(scrubber) {
-      // Finds what the erasure would make invalid, before anything has changed.
-      for await (const _ of inSlices(scrubbed(log, scrubber), SLICE_MS, platform));
-      return undefined;
-    },
+    rewrite: () => Promise.resolve(undefined),
+    rehearse: () => Promise.resolve(),
     commit(append) {
       append();
       return NO_FILES;
@@ -132,16 +119,21 @@ export function durableErasureLog(
   const { settings, engine, committer } = parts;
   const today = currentSchema({ ...settings, definitions: engine.definitions });
   const ignored = { changeUnknown: () => undefined, advanceStream: () => undefined };
+  if (durableLog.rewrite === undefined) throw refusedError();
   return {
     alone,
-    batches: (isWanted) =>
+    floor: () => durableLog.floor,
+    batches: (from, to, isWanted) =>
       decodeBatches(
         logReadOptions(settings, durableLog, today, ignored),
-        wantedEntries(durableLog.read(durableLog.floor), isWanted, today),
+        wantedEntries(durableLog.read(from, to), isWanted, today),
       ),
-    rewrite: async (scrubber, table) => {
-      if (durableLog.rewrite === undefined) throw refusedError();
-      return await durableLog.rewrite(new StoredLogChange(scrubber, table, settings.codec, today));
+    rewrite: (erasure) => durableLog.rewrite!(new StoredLogChange(erasure, settings.codec, today)),
+    async rehearse(erasure) {
+      const { floor, head, shelf } = durableLog;
+      const change = new StoredLogChange(erasure, settings.codec, today);
+      for (const offset of await shelf.list()) await change.snapshot(await shelf.open(offset));
+      if (floor <= head) await forEachInSlices(durableLog.read(floor, head), change.entry);
     },
     commit: (append, rewrite) => appended.appendWith(rewrite!, committer.head + 1, () => commit(append)),
   };

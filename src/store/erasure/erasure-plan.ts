@@ -2,9 +2,8 @@ import { toBase64Url } from '../../codecs/bytes/base64url.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import { toKey } from '../../codecs/keys/key.js';
 import { encodeKey } from '../../codecs/keys/key-encoding.js';
-import { isPlainObject } from '../../codecs/values/plain-data.js';
-import { tupleOf, type AnyBatch } from '../../log/batch.js';
-import { ERASURE_SEQUENCE } from '../../txn/metadata/reserved-sequences.js';
+import { tupleOf } from '../../log/batch.js';
+import type { Erasure } from '../../txn/erasures.js';
 
 /** A text that values had before they were erased. */
 export interface OldText {
@@ -12,39 +11,61 @@ export interface OldText {
   readonly by: string;
   /** False to replace it only in events and metadata that are about the erased row. */
   readonly isEverywhere: boolean;
+  /** True if another row has or had it in the same field. */
+  readonly isShared?: boolean;
+  /** True if another row has or had it in other letter case, so that only this spelling is replaced. */
+  readonly isExact?: boolean;
+  /** True if the caller has asked for it: it is also replaced in data that declare their personal fields. */
+  readonly isChosen?: boolean;
 }
+
+/** A field with its new value, or without one if it is removed. */
+export type FieldValue = readonly [name: string, value?: unknown];
 
 /** How the history of a row changes. */
 export interface RowPatch {
   readonly table: string;
   readonly key: unknown;
-  /** The fields with their new values, or without one if they are removed. Undefined if the whole row goes. */
-  readonly fields?: readonly (readonly [name: string, value?: unknown])[];
+  /** Undefined if the whole row goes. */
+  readonly fields?: readonly FieldValue[];
+  /** Only versions of the row with these values change. */
+  readonly where?: readonly FieldValue[];
+  /** The first state in which the row changes. Default: 0. */
+  readonly from?: number;
+  /** The first later state in which it stays as it is. Default: that after the erasure. */
+  readonly to?: number;
 }
 
 /**
  * What a batch erases, as plain data. Replicas get it as `meta.erases.old` of the batch; it is never written to a log.
+ * A source with an older version of memoir sends none of the optional members.
  */
 export interface ErasurePlan {
   /** The row that is erased, followed by others that change with it. */
   readonly patches: readonly [RowPatch, ...RowPatch[]];
   readonly texts: readonly OldText[];
+  /** Values of other rows that contain one of the texts. Where they occur, they stay whole. */
+  readonly spared?: readonly string[];
+  /** The parts of the key by which data about the row are recognised. */
+  readonly keys?: readonly string[];
+  /** The tables of projections whose rows are searched for the texts, in all states or in those before an offset. */
+  readonly searched?: readonly (readonly [table: string, before?: number])[];
+  /** See `Findings`. */
+  readonly touched?: readonly (readonly [input: string, offset: number])[];
+  /** See `Scrubber`. */
+  readonly ownBatches?: readonly number[];
 }
 
-/** The `meta.erases` of a batch that has erased a row. */
-export interface Erases {
-  readonly table: string;
-  /** Absent if the whole row is gone. */
-  readonly key?: unknown;
-  readonly fields?: readonly string[];
-  /** If the whole row is gone: how many rows the table has since. A replica that has more has missed the erasure. */
-  readonly rows?: number;
-  readonly old?: ErasurePlan;
+/** A plan with the offset of its batch. */
+export interface CommittedPlan {
+  readonly plan: ErasurePlan;
+  readonly offset: number;
 }
 
-/** The `meta.erases` of a batch that was made by an erasure. Others may have a property of that name, too. */
-export function erasesOf({ offset, sequences, meta }: AnyBatch): Erases | undefined {
-  return sequences?.[ERASURE_SEQUENCE] === offset ? (meta['erases'] as Erases) : undefined;
+/** An erasure as a store tells it to the projections that follow it. */
+export interface StoreErasure extends Erasure {
+  /** There are several if a projection passes on those of its source. */
+  plans(): readonly CommittedPlan[];
 }
 
 /** Equal keys of a table have equal ids. */
@@ -55,8 +76,7 @@ export function keyId(table: string, key: unknown): string {
   return toBase64Url(encodeKey(toKey(tupleOf(key), { table, index: PRIMARY })));
 }
 
-/** True if the metadata name this row as erased. */
-export function isNamedIn(erases: unknown, { table, key }: RowPatch): erases is Erases {
-  if (!isPlainObject(erases) || erases['table'] !== table || erases['key'] === undefined) return false;
-  return keyId(table, erases['key']) === keyId(table, key);
+/** The same for the rows of all tables. */
+export function rowId(table: string, key: unknown): string {
+  return `${table.length} ${table}${keyId(table, key)}`;
 }

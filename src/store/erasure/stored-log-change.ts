@@ -2,10 +2,15 @@ import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { findSuccessor, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { writtenField } from '../../codecs/evolution/schema-resolution.js';
-import { migratingReaders, type SchemaReaders, type TableReader } from '../../codecs/evolution/schema-readers.js';
+import {
+  canReadTable,
+  migratingReaders,
+  type SchemaReaders,
+  type TableReader,
+} from '../../codecs/evolution/schema-readers.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { readSchema, type StoreSchema } from '../../codecs/schema/store-schema.js';
+import { readSchema, type StoreSchema, type TableSchema } from '../../codecs/schema/store-schema.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
 import type { Entry, LogChange, WrittenSchema } from '../../log/byte-log.js';
@@ -25,10 +30,17 @@ import { inSlices } from '../../platform/time-slices.js';
 import { encodeSnapshot } from '../../projections/snapshots/snapshot-encoder.js';
 import { UnknownTables } from '../../projections/snapshots/unknown-tables.js';
 import { entrySearch } from './byte-search.js';
+import { SLICE_MS } from './history.js';
 import type { Scrubber, StoredNames } from './scrubber.js';
 
-/** Length of a time slice, in ms. */
-const SLICE_MS = 8;
+/** What is erased from a stored log. */
+export interface StoredErasure {
+  readonly scrubber: Scrubber;
+  /** That of the erased row. */
+  readonly table: string;
+  /** Called before the scrubber gets a batch. */
+  readonly reach: (offset: number) => void;
+}
 
 interface StoredFormat {
   readonly format: BatchFormat;
@@ -41,13 +53,14 @@ interface StoredFormat {
 export class StoredLogChange implements LogChange {
   readonly #scrubber: Scrubber;
   readonly #table: string;
+  readonly #reach: StoredErasure['reach'];
   readonly #codecs: readonly ByteCodec[];
   readonly #today: CurrentSchema;
   readonly #formats = new Map<string, StoredFormat>();
   readonly #mayHave: ReturnType<typeof entrySearch>;
 
-  /** @param table that of the erased row */
-  constructor(scrubber: Scrubber, table: string, codec: ByteCodec, today: CurrentSchema) {
+  constructor({ scrubber, table, reach }: StoredErasure, codec: ByteCodec, today: CurrentSchema) {
+    this.#reach = reach;
     this.#scrubber = scrubber;
     this.#table = table;
     this.#codecs = [codec, json];
@@ -57,6 +70,7 @@ export class StoredLogChange implements LogChange {
 
   readonly entry = (entry: Entry): Uint8Array | undefined => {
     const { offset, body, schema } = entry;
+    this.#reach(offset);
     if (!this.#mayHave(entry, this.#scrubber.mayChange)) return undefined;
     try {
       const { format, names, migrating } = this.#formatOf(schema);
@@ -75,7 +89,7 @@ export class StoredLogChange implements LogChange {
       const file = readSnapshotHeader(bytes, this.#codecs);
       const content = new SnapshotContent();
       for await (const _ of inSlices(verifySnapshotBytes(file, content), SLICE_MS, platform));
-      const isChanged = content.scrub(this.#scrubber, this.#namesOf(file.schema));
+      const isChanged = content.scrub(this.#scrubber, file.offset, this.#namesOf(file.schema));
       const changed = isChanged ? await this.#encodeSnapshot(file, content) : bytes;
       await this.#checkMigratedSnapshot(file, changed);
       return changed;
@@ -134,8 +148,23 @@ export class StoredLogChange implements LogChange {
     return findSuccessor(table, this.#today.tables, tables)?.name;
   }
 
+  /** True if reading the stored rows of a projection does not show all that they have. */
+  #isOutdated({ name, row, version }: TableSchema, written: StoreSchema): boolean {
+    const now = this.#today.tables.find((one) => one.name === this.#successorOf(name, written));
+    if (now?.isDerived !== true) return false;
+    if (now.version !== version || !canReadTable(written, this.#today, now.name)) return true;
+    if (row.kind !== 'record' || now.row.kind !== 'record') return false;
+    const read = now.row.fields.map((field) => writtenField(field, row));
+    return row.fields.some((field) => !read.includes(field));
+  }
+
   #namesOf(written: StoreSchema): StoredNames {
+    const outdated = new Set(
+      written.tables.filter((table) => this.#isOutdated(table, written)).map(({ name }) => name),
+    );
     return {
+      isOutdated: (stored) => outdated.has(stored),
+      versionOf: (type) => written.events?.find(({ name }) => name === type)?.version,
       tableOf: (stored) => this.#successorOf(stored, written),
       fieldIn: (stored, field) => {
         const from = written.tables.find(({ name }) => name === stored)!.row;
@@ -162,7 +191,7 @@ export class StoredLogChange implements LogChange {
     for await (const _ of inSlices(decoded, SLICE_MS, platform));
     const again = decodeSnapshot(readSnapshotHeader(changed, this.#codecs), readers, found);
     for await (const _ of inSlices(again, SLICE_MS, platform));
-    expected.scrub(this.#scrubber);
+    expected.scrub(this.#scrubber, file.offset);
     if (equalPlain([...expected.rowsOf(this.#table)], [...found.rowsOf(this.#table)])) return;
     const advice = 'save two snapshots after later transactions, which replace it';
     throw this.#migrationError(`rows of the snapshot of offset ${file.offset}`, advice, file.offset);
@@ -214,9 +243,11 @@ class SnapshotContent implements VerifyingSink {
   }
 
   /** Returns false if nothing has changed. */
-  scrub(scrubber: Scrubber, names?: StoredNames): boolean {
+  scrub(scrubber: Scrubber, offset: number, names?: StoredNames): boolean {
     const { metadata, ids, newest } = this;
-    const changes = [...this.#rows].map(([table, rows]) => this.#scrubRows(table, rows, scrubber, names));
+    const changes = Array.from(this.#rows.keys(), (table) =>
+      this.#scrubRows(table, ({ row, of }) => scrubber.row(table, of.keyOf(row), row, offset, names)),
+    );
     const streams = new Map([...metadata!.streams].filter(([name]) => !scrubber.isNamedAfter(name)));
     this.metadata = { ...metadata!, streams };
     this.ids = ids.filter(({ id }) => !scrubber.isNamedAfter(id));
@@ -226,8 +257,9 @@ class SnapshotContent implements VerifyingSink {
   }
 
   /** Returns true if a row has changed. */
-  #scrubRows(table: string, rows: readonly StoredRow[], scrubber: Scrubber, names?: StoredNames): boolean {
-    const scrubbed = rows.map(({ row, of }) => ({ row: scrubber.row(table, of.keyOf(row), row, names), of }));
+  #scrubRows(table: string, scrub: (stored: StoredRow) => Row | undefined): boolean {
+    const rows = this.#rows.get(table)!;
+    const scrubbed = rows.map((stored) => ({ row: scrub(stored), of: stored.of }));
     this.#rows.set(
       table,
       scrubbed.filter((one): one is StoredRow => one.row !== undefined),

@@ -13,7 +13,7 @@ import { LoadedState } from '../../projections/snapshots/snapshot-loader.js';
 import { VerifiedSnapshotFile } from '../../projections/snapshots/verified-snapshot.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
-import { parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
+import { ERASURE_SEQUENCE, parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
 import { StateHashHistory } from '../../txn/metadata/state-hash-history.js';
 import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
 import { tablesForFollower, StandaloneProjection } from '../../txn/projection-build/standalone-projection.js';
@@ -56,7 +56,8 @@ export async function followStore(
   const keep = options.keep === undefined ? settings.keep : copyGraph(options.keep);
   checkKeep(keep);
   const { epoch } = log;
-  const build: ProjectedStart['build'] = (one, signal) => buildState(source, older, one, plan, signal);
+  const build: ProjectedStart['build'] = (one, signal) =>
+    betweenErasures(source, () => buildState(source, older, one, plan, signal));
   const loaded = snapshot === undefined ? undefined : await loadState(source, older, definition, snapshot);
   const start = loaded ?? (await build(definition));
   try {
@@ -70,6 +71,21 @@ export async function followStore(
   } catch (error) {
     start.hold.release();
     throw error;
+  }
+}
+
+/** Builds a state again if values were erased meanwhile, which it may have. */
+async function betweenErasures({ log, erasures }: StoreParts, build: () => Promise<StartState>): Promise<StartState> {
+  for (;;) {
+    if (erasures.isRunning) await erasures.whenIdle();
+    const { erasures: before, epoch } = log;
+    try {
+      const built = await build();
+      if (log.erasures === before) return built;
+      built.hold.release();
+    } catch (error) {
+      if (log.erasures === before || log.epoch !== epoch) throw error;
+    }
   }
 }
 
@@ -109,7 +125,7 @@ async function buildState(
   }
 }
 
-/** Loads the state of a projection from a snapshot of it; undefined if its dependencies have changed since. */
+/** Loads the state of a projection from a snapshot of it; undefined if it is outdated, and must be built again. */
 async function loadState(
   source: StoreParts,
   older: OlderBatches | undefined,
@@ -134,7 +150,8 @@ async function loadState(
     refuseOutdated([definition], image.sequences);
     adoptProjections(image, { ...settings, projections: [definition] }, { written: snapshot.schema, today });
     const record = new DependencyRecord(definition, settings);
-    if (record.changeSince(image.sequences) !== undefined && canBuild(source, older, definition)) {
+    const isErased = source.erasures.isRunning || offset < (source.metadata.sequences.get(ERASURE_SEQUENCE) ?? 0);
+    if ((isErased || record.changeSince(image.sequences) !== undefined) && canBuild(source, older, definition)) {
       hold.release();
       return undefined;
     }

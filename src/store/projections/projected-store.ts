@@ -12,18 +12,15 @@ import { checkReplacement } from '../../projections/definition/projection-depend
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
-import { inSlices } from '../../platform/time-slices.js';
 import { DependencyRecord, type DependencySources } from '../../txn/projection-build/dependency-record.js';
 import { checkStructures } from '../check-store.js';
-import { PendingErasures } from '../erasure/erase-copies.js';
-import { eraseFromMemory } from '../erasure/erase-from-memory.js';
+import { FollowerErasures, type Correction } from '../erasure/follower-erasure.js';
 import { replaceState } from '../recovery/restore.js';
 import { ReadableStore } from '../readable-store.js';
 import { refoldedBatches, type OlderBatches } from './refolded-batches.js';
 import type { StoreParts } from '../store-parts.js';
 import type { ProjectOptions } from '../types/readable-store.js';
 import { checkProjection } from './check-projection.js';
-import { SLICE_MS } from './new-build.js';
 import type { Parked } from '../../txn/projection-build/parked-batches.js';
 import type { MetadataStart } from '../../txn/metadata/store-metadata.js';
 import { retry, foldError, type RetryPolicy } from '../../txn/projection-build/fold-retry.js';
@@ -32,7 +29,6 @@ import { StandaloneProjection } from '../../txn/projection-build/standalone-proj
 import { approximateBytes } from '../recovery/read-log.js';
 import { parkedSequences, versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { Committer } from '../../txn/commit/committer.js';
-import type { OpenTransaction } from '../../txn/transaction.js';
 
 /** The checked options of a projection that follows a store. */
 export interface FollowPlan extends RetryPolicy {
@@ -104,7 +100,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
   #isOutdated = false;
   /** Ends the wait for new batches. */
   #wake: () => void = () => {};
-  readonly #erasures = new PendingErasures();
+  readonly #erasures: FollowerErasures;
   /** Folding, replaying and rebuilding: one at a time. */
   readonly #work = new SerialQueue();
   readonly #leave: (() => void)[];
@@ -125,6 +121,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
     this.#definition = state.state.definition;
     this.#parked = state.parked;
     this.#hold = this.#heldBy(state);
+    this.#erasures = new FollowerErasures({ source, older: start.older, parts, definition: () => this.#definition });
     const { name } = this.#definition;
     this.#leave = [source.feed.add(this), source.subscribers.add('project', name, () => this.head)];
     void this.#follow();
@@ -148,8 +145,14 @@ export class ProjectedStore extends ReadableStore implements Listener {
     checkProjection(this.#definition, this.#parts, this.#start.source);
   }
 
-  deliver(batch: AnyBatch): void {
-    this.#erasures.add(batch);
+  deliver(): void {
+    const { erasures, retention } = this.#start.source;
+    // It cannot fold until the erasure is over, and must not be overtaken meanwhile.
+    if (erasures.isRunning) {
+      const release = retention.pinBatches(`the projection ${this.#definition.name}`, () => this.head + 1);
+      this.#hold.release();
+      this.#hold = { head: () => this.head, release };
+    }
     this.#wake();
   }
 
@@ -166,6 +169,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
     if (this.#isOver()) return;
     this.#closing.abort();
     for (const leave of this.#leave) leave();
+    this.#erasures.close();
     this.#hold.release();
     this.#wake();
     this.#parts.streams.close();
@@ -213,18 +217,23 @@ export class ProjectedStore extends ReadableStore implements Listener {
     const { log } = this.#start.source;
     for (let left = this.#start.plan.batches; left > 0 && this.lag > 0 && !this.#isOutdated; left--) {
       if (this.head + 1 < log.floor) return this.#overtaken();
-      const next = this.head + 1;
-      await this.#foldNext(this.#erasures.batchAt(next, this.#parts.engine) ?? log.at(next));
+      await (this.#erasures.isPending ? this.#foldErased() : this.#foldNext(log.at(this.head + 1)));
       if (this.#isOver()) return;
-      if (this.head >= next) await this.#eraseHistory(next);
     }
   }
 
+  async #foldErased(): Promise<void> {
+    const skipped = this.#parked.flatMap(({ offset, change }) => (change === undefined ? [offset] : []));
+    await this.#erasures.foldNext(skipped, async (correction) => {
+      const batch = this.#start.source.log.find(this.head + 1);
+      if (batch !== undefined && !this.#isOver() && !this.#isOutdated) await this.#foldNext(batch, correction);
+    });
+  }
+
   /** Folds a batch, retries as the plan says, and skips it if that fails. */
-  async #foldNext(batch: AnyBatch): Promise<void> {
-    const isErasure = this.#erasures.scrubberAt(batch.offset, this.#parts) !== undefined;
-    const revise = isErasure ? (tx: OpenTransaction) => this.#erasures.erase(tx, this.#parts) : undefined;
-    const fold = (): void => this.#apply(batch, (take) => this.#state.fold(batch, take, revise));
+  async #foldNext(batch: AnyBatch, correction?: Correction): Promise<void> {
+    const fold = (): void =>
+      this.#apply(batch, (take) => this.#state.fold(batch, take, correction), correction?.sequences);
     const first = foldError(fold);
     if (first === undefined) return;
     const tries = retry(this.#start.plan, first, fold);
@@ -233,32 +242,26 @@ export class ProjectedStore extends ReadableStore implements Listener {
       await platform.wait(next.value, this.#closing.signal);
       if (this.#isOver() || this.#isOutdated) return;
     }
-    if (next.value !== undefined) this.#park(batch, next.value);
-  }
-
-  /** Erases what a batch that was folded has erased in the source. */
-  async #eraseHistory(offset: number): Promise<void> {
-    const scrubber = this.#erasures.scrubberAt(offset, this.#parts);
-    if (scrubber === undefined) return;
-    for await (const _ of inSlices(eraseFromMemory(this.#parts, scrubber), SLICE_MS, platform));
-    this.#erasures.delete(offset);
+    if (next.value !== undefined) this.#park(batch, next.value, correction);
   }
 
   /** Skips a batch and reports it. */
-  #park(batch: AnyBatch, error: MemoirError): void {
+  #park(batch: AnyBatch, error: MemoirError, correction: Correction | undefined): void {
     const { offset } = batch;
     const { plan } = this.#start;
     this.#parked = withParked(this.#parked, { offset, error }, plan);
-    this.#apply(batch, (take) => this.#state.skip(batch, take), parkedSequences([offset]));
+    const sequences: Sequences = () => ({ ...correction?.sequences?.(), ...parkedSequences([offset]) });
+    this.#apply(batch, (take) => this.#state.skip(batch, take, correction), sequences);
     plan.onError(error);
   }
 
-  #apply({ offset, at, id, hasGeneratedId, meta }: AnyBatch, work: Work, sequences?: AnyBatch['sequences']): void {
+  #apply({ offset, at, id, hasGeneratedId, meta }: AnyBatch, work: Work, sequencesOf: Sequences | undefined): void {
     const { transactions, engine, metadata } = this.#parts;
     const { committer, source } = this.#start;
     let made: AnyBatch | undefined;
     const folding = (): void =>
       work((changes) => {
+        const sequences = sequencesOf?.();
         made = createBatch({ offset, at, id, hasGeneratedId, meta, changes, events: NO_EVENTS, sequences });
         committer.prepare(made);
       });
@@ -295,6 +298,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
     this.#hold.release();
     this.#hold = this.#heldBy(built);
     this.#hasMixedFolds = false;
+    this.#erasures.forget();
     this.#take(built);
   }
 
@@ -321,6 +325,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
     if (offset < log.floor) throw compactedError(log, offset);
     if (offset < own.floor) throw compactedError(own, offset - 1);
     const before = Math.min(offset - 1, this.head);
+    if (this.#parts.incomplete.has(definition.name, before)) return this.#rebuild(definition);
     const { tables } = engine;
     const lease =
       before >= retention.oldestInMemory
@@ -354,6 +359,9 @@ export class ProjectedStore extends ReadableStore implements Listener {
     replaceState(this.#parts, { engine, head, at, ...projectionMetadata(reached, settings) }, log.lineage);
   }
 }
+
+/** Returns the sequences of a batch that has been folded. */
+type Sequences = () => AnyBatch['sequences'];
 
 /** Folds a batch and passes its changes on, while they can still be undone. */
 type Work = (take: (changes: readonly AnyChange[]) => void) => void;

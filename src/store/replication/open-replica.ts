@@ -11,7 +11,7 @@ import { SerialQueue } from '../../platform/serial-queue.js';
 import { resolveStoreOptions } from '../store-options.js';
 import type { ReadableStore } from '../readable-store.js';
 import type { StoreParts } from '../store-parts.js';
-import { eraseInReplica, refuseMissedErasure } from '../erasure/erase-from-memory.js';
+import { applyToReplica } from '../erasure/erase-from-memory.js';
 import { BatchApplier } from './batch-applier.js';
 import type { RestoreOptions } from '../types/options.js';
 import { checkReceivedBatch } from './check-received-batch.js';
@@ -92,9 +92,7 @@ class AppliedReplica {
         'Damaged',
         `batch ${batch.offset} is older than batch ${log.head}, so it is from another log`,
       );
-    refuseMissedErasure(this.#parts, batch);
-    this.#applier.apply(batch);
-    eraseInReplica(this.#parts, batch);
+    applyToReplica(this.#parts, batch, () => this.#applier.apply(batch));
   }
 
   async follow(source: Source, options: { readonly signal?: AbortSignal } = {}): Promise<void> {

@@ -1,5 +1,6 @@
 import type { KeyOf, RowOf, Tables } from '../../codecs/definitions/table-types.js';
-import type { Meta } from '../../log/batch.js';
+import type { Events } from '../../codecs/definitions/event-types.js';
+import type { Batch, Meta } from '../../log/batch.js';
 import type { RewrittenFiles } from '../../log/byte-log.js';
 import type { Holder } from '../../projections/history/pins.js';
 
@@ -18,27 +19,56 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
    */
   readonly fields?: { readonly [F in keyof RowOf<S[N]>]?: RowOf<S[N]>[F] | undefined };
   /**
-   * The old texts to replace in all events, `meta`, ids and projections. Default: those of the erased fields that no
-   * other row has in the same field, and that are long enough; in events and `meta` that are about the row, all of its
-   * old texts.
+   * The texts to replace in all events, `meta` and ids, also where personal fields are declared or other rows have
+   * them. Default: the old texts of the erased fields, as far as they can be told from those of other rows.
    */
   readonly texts?: readonly string[];
   /** Describes the erasure, as for `transact`. `erases` is added. */
   readonly meta?: Meta;
+  /** True to change nothing. The receipt then says what would change now, and has a `preview`. */
+  readonly dryRun?: boolean;
+}
+
+/** A place with an old text that may or may not be about the erased row. */
+export interface ErasureDoubt {
+  /** The batch. */
+  readonly offset: number;
+  /** The data of an event, the name of its stream, or the `meta` or id of the batch. */
+  readonly place: 'event' | 'stream' | 'meta' | 'id';
+  /** The type of the event. */
+  readonly event?: string;
+  /**
+   * `shared`: another row has or had the same text. `spared`: it is part of a value of another row. `short`: it is too
+   * short to be recognised. `undeclared`: the data declare their personal fields, and the text is not in one of them.
+   */
+  readonly reason: 'shared' | 'spared' | 'short' | 'undeclared';
+  /** True if the text was replaced, because the data seem to be about the row. */
+  readonly isReplaced: boolean;
 }
 
 /** What `erase` has changed. */
 export interface ErasureReceipt {
-  /** The batch that erased the row. */
+  /** The batch that erased the row; in a dry run, the next offset. */
   readonly offset: number;
   readonly at: number;
-  /** The earlier batches from which values were erased, ascending. */
+  /** The earlier batches from which values were erased, ascending. Rows of `refolded` projections do not count. */
   readonly batches: readonly number[];
+  /** The projections of the store that were folded again. */
+  readonly refolded: readonly string[];
+  /**
+   * The projections that could not be folded again, also those that follow the store. Their rows were searched for the
+   * old texts, which may have changed too much or too little.
+   */
+  readonly searched: readonly string[];
+  /** Where the search for old texts was unsure, by offset; at most 1,000 for each reason. */
+  readonly unsure: readonly ErasureDoubt[];
+  /** Only in a dry run: the first 1,000 of `batches`, as they are and as they would be apart from `refolded`. */
+  readonly preview?: readonly { readonly before: Batch<Tables, Events>; readonly after: Batch<Tables, Events> }[];
   /** The files of the log that were written again, and those that were removed. */
   readonly files: RewrittenFiles;
   /**
-   * Rows with one of the old texts in fields that were not erased, also of tables that are no longer defined; at most
-   * 1,000.
+   * Rows with one of the old texts in fields that were not erased, also of tables that are no longer defined, and rows
+   * that once referred to the erased one and stay; at most 1,000.
    */
   readonly remaining: readonly { readonly table: string; readonly key: unknown }[];
   /** Open views of older states, which show the old values until they are closed. */

@@ -17,6 +17,7 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | 'idWindow'
   | 'pinnedBytesMax'
   | 'migrate'
+  | 'personalMeta'
   | 'upgrades'
   | 'codec'
   | 'strict'

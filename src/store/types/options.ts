@@ -1,3 +1,5 @@
+import type { PersonalFields } from '../../codecs/definitions/personal-fields.js';
+import type { Meta } from '../../log/batch.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { Migrate } from '../../codecs/evolution/current-schema.js';
 import type { Quota, Tables } from '../../codecs/definitions/table-types.js';
@@ -57,6 +59,11 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
    * transaction that would exceed a limit fails with `BatchTooLarge`. Default: no limits.
    */
   readonly limits?: Quota;
+  /**
+   * Which properties of `meta` are personal, and whose they are. `erase` replaces exactly these, and searches the
+   * others for old texts.
+   */
+  readonly personalMeta?: PersonalFields<Meta> | readonly PersonalFields<Meta>[];
   /** Converts rows that were written under older definitions; see {@link Migrate}. */
   readonly migrate?: Migrate<S>;
   /**

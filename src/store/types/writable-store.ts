@@ -84,7 +84,7 @@ export interface AnyStore<S extends Tables, E extends Events = NoEvents> extends
    * @returns what was changed, and where old values may still be, once the log has no byte of them
    * @throws (rejects) `RowNotFound` if fields of a deleted row are to be erased; the errors of `transact`;
    *   `SchemaIncompatible` if a migration step would bring a value back, or if an older definition does not allow a new
-   *   one; `Conflict` if the row keeps changing;
+   *   one; `Conflict` if the row keeps changing; `DefinitionInvalid` for wrong personal fields;
    *   `OptionInvalid` also if the log cannot be rewritten
    *
    * @example

@@ -5,11 +5,13 @@ import { LogMoved } from '../../log/blocks/block.js';
 import type { Feed } from '../../log/memory/feed.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
 import type { Position } from '../../log/position.js';
+import type { ErasuresSince } from '../erasures.js';
 import { seededRandom } from '../seeded-random.js';
 import type { AnyBody, AnyTransactOptions, TransactionRunner, TransactionRunnerParts } from '../transaction-runner.js';
 import type { PublicTransaction } from '../transaction.js';
 import type { AsyncFacade } from './async-facade.js';
 import { resolveOptions, type AsyncOptions } from './async-options.js';
+import { erasedReads } from './erased-reads.js';
 import { OpenAsyncTransaction } from './open-async-transaction.js';
 import { abortedError, OpenTransactions } from './open-transactions.js';
 import type { ReadConflict } from './read-conflict.js';
@@ -39,6 +41,8 @@ interface Call {
   readonly options: AsyncOptions;
   /** The number of batches that `nextId` has appended. */
   taken: number;
+  /** The call's `meta` must not bring back what these have erased. */
+  readonly erased: ErasuresSince;
 }
 
 type Outcome = { readonly conflict: ReadConflict } | { readonly conflict?: undefined; readonly committed: unknown };
@@ -68,7 +72,7 @@ export class AsyncTransactionRunner {
     if (typeof body !== 'function')
       throw new MemoirError('OptionInvalid', `the body of a transaction must be a function, got ${show(body)}`);
     const options = resolveOptions(given, this.#parts.pinnedBytesMax);
-    const call: Call = { body, options, taken: 0 };
+    const call: Call = { body, options, taken: 0, erased: this.#parts.erasures.fromNow() };
     const { times, firstMs } = options.retry;
     for (let runs = 1; ; runs++) {
       const outcome = await settled(this.#attempt(call));
@@ -112,7 +116,7 @@ export class AsyncTransactionRunner {
       transactions.expire();
       if (tx.failure !== undefined) throw tx.failure;
       while (conflict === undefined && !check.isDone) conflict = check.step();
-      conflict ??= check.last();
+      conflict ??= check.last() ?? erasedReads(this.#parts, tx);
       if (conflict !== undefined) return { conflict };
       // A row that has expired meanwhile is in no batch if it could not be deleted.
       const guard = expirer.guard(Infinity);
@@ -122,7 +126,8 @@ export class AsyncTransactionRunner {
         tx.repeat(target);
         return result;
       };
-      return { committed: expirer.pauseDuring(() => this.#parts.transact(repeat, { ...commit, id, meta, expect })) };
+      const last = { ...commit, id, meta: call.erased().reduce((left, one) => one.meta(left), meta), expect };
+      return { committed: expirer.pauseDuring(() => this.#parts.transact(repeat, last)) };
     } catch (error) {
       if (tx.conflict !== undefined) return { conflict: tx.conflict };
       // As with `transact`, the caller gets an error once the batches that the body may have read are in the log.

@@ -55,6 +55,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
   #fail: (error: MemoirError) => void = () => {};
   /** Rejects when the transaction ends before its body does. */
   readonly #failed: Promise<never>;
+  hasReadStream = false;
   failure: MemoirError | undefined;
   /** The data that has changed since it was read, if that is known before the commit. */
   conflict: ReadConflict | undefined;
@@ -197,6 +198,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
 
   stream(name: unknown): TransactionStream {
     this.assertOpen();
+    this.hasReadStream = true;
     return this.#ownWrites().tx.stream(name);
   }
 

@@ -19,7 +19,7 @@ export function storedEvent(events: EventDefinitions, row: StoredEvent): AnyEven
   const { stream, position } = row;
   const [type, definition] = definitionOf(events, row.type);
   try {
-    const data = definition.normalize(convert(definition, row), new TraversalLimits('EventInvalid'));
+    const data = definition.normalize(presentData(definition, row), new TraversalLimits('EventInvalid'));
     return { type, data: data as AnyEvent['data'], stream, position };
   } catch (error) {
     throw refusal(type, error);
@@ -37,7 +37,10 @@ function definitionOf(events: EventDefinitions, type: string): readonly [string,
 }
 
 /** As logs are read: migration steps convert older versions, and the options of fields what has the present one. */
-function convert({ shape, migrations }: EventDefinition, { data, version }: StoredEvent): unknown {
+export function presentData(
+  { shape, migrations }: EventDefinition,
+  { data, version }: Pick<StoredEvent, 'data' | 'version'>,
+): unknown {
   if (version <= migrations.length)
     return migrations.slice(version - 1).reduce<unknown>((older, step) => step(older as typeof data), cloneData(data));
   if (shape.kind !== 'record') return data;

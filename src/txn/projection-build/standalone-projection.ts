@@ -20,6 +20,14 @@ export interface StandaloneProjectionParts {
 /** Receives the changes of a batch while it can still be rolled back. If this throws, it is. */
 type Prepare = (changes: readonly AnyChange[]) => void;
 
+/** Other changes of the tables, in the transaction that folds a batch. */
+export interface Revision {
+  /** Returns the batch to fold. */
+  before(tx: OpenTransaction, batch: AnyBatch): AnyBatch;
+  /** Returns all changes of the transaction. */
+  after(tx: OpenTransaction): readonly AnyChange[];
+}
+
 const NO_SEQUENCES: ReadonlyMap<string, number> = new Map();
 
 /** Rows per batch when a projection is built from rows. */
@@ -51,22 +59,26 @@ export class StandaloneProjection {
 
   /**
    * Applies a batch to the copies of the sources, and folds it. @throws `ProjectionFailed`; nothing has changed then
-   *
-   * @param revise changes what was folded, and returns the changes of the projection's tables
    */
-  fold(batch: AnyBatch, prepare: Prepare = () => {}, revise?: (tx: OpenTransaction) => readonly AnyChange[]): void {
+  fold(batch: AnyBatch, prepare: Prepare = () => {}, revision?: Revision): void {
     this.engine.begin();
     this.#transact(batch, (tx) => {
-      const own = this.#applyToSources(batch);
-      const changes = this.#projector.fold(tx, own, batch.events);
-      prepare(revise === undefined ? changes : [...own, ...revise(tx)]);
+      const changes = this.#projector.fold(
+        tx,
+        this.#applyToSources(revision?.before(tx, batch) ?? batch),
+        batch.events,
+      );
+      prepare(revision?.after(tx) ?? changes);
     });
   }
 
   /** Applies a batch to the copies of the sources, but does not fold it. */
-  skip(batch: AnyBatch, prepare: Prepare): void {
+  skip(batch: AnyBatch, prepare: Prepare, revision?: Revision): void {
     this.engine.begin();
-    this.#transact(batch, () => prepare(this.#applyToSources(batch)));
+    this.#transact(batch, (tx) => {
+      const changes = this.#applyToSources(revision?.before(tx, batch) ?? batch);
+      prepare(revision?.after(tx) ?? changes);
+    });
   }
 
   /** Like `fold`, but keeps no history: for building, when nobody reads the tables yet. @throws `SourceCopyNeeded` */
@@ -103,21 +115,9 @@ export class StandaloneProjection {
     throw new SourceCopyNeeded();
   }
 
-  #transact({ offset, at, id, meta }: AnyBatch, work: (tx: OpenTransaction) => void): void {
+  #transact(batch: AnyBatch, work: (tx: OpenTransaction) => void): void {
     const { engine, settings } = this.#parts;
-    // No spread: one of several objects takes longer than a fold (measured on Node 20).
-    const tx = new OpenTransaction({
-      engine,
-      limits: settings,
-      sequences: NO_SEQUENCES,
-      events: undefined,
-      development: settings.development,
-      lineage: '',
-      offset,
-      at,
-      id,
-      meta,
-    });
+    const tx = transactionFor(batch, engine, settings);
     try {
       work(tx);
     } catch (error) {
@@ -128,6 +128,27 @@ export class StandaloneProjection {
       engine.endTransaction();
     }
   }
+}
+
+/** The transaction in which a batch is folded outside the store. */
+export function transactionFor(
+  { offset, at, id, meta }: AnyBatch,
+  engine: Engine,
+  settings: StandaloneProjectionParts['settings'],
+): OpenTransaction {
+  // No spread: one of several objects takes longer than a fold (measured on Node 20).
+  return new OpenTransaction({
+    engine,
+    limits: settings,
+    sequences: NO_SEQUENCES,
+    events: undefined,
+    development: settings.development,
+    lineage: '',
+    offset,
+    at,
+    id,
+    meta,
+  });
 }
 
 /**

@@ -27,7 +27,7 @@ export function replaceTables(
 }
 
 /** Writes in the order of keys, so that every replica makes the same batch. */
-function replaceRows(tx: OpenTransaction, into: TableState, from: TableState): void {
+export function replaceRows(tx: OpenTransaction, into: TableState, from: TableState): void {
   const { engine } = tx;
   const wanted = [...new UntypedTableReader(from, HEAD_SCOPE).scan()];
   for (const row of [...new UntypedTableReader(into, tx).scan()]) {

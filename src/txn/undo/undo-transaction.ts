@@ -6,6 +6,7 @@ import { compactedError, inFutureError, offsetOf, type Position } from '../../lo
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { Committer } from '../commit/committer.js';
 import type { StoreMetadata } from '../metadata/store-metadata.js';
+import type { Erasures } from '../erasures.js';
 import type { Expirer } from '../expiry/expirer.js';
 import { changesOfBody } from './expired-changes.js';
 import type { DeletionParts } from './expired-rows.js';
@@ -23,6 +24,7 @@ export interface AnyUndoOptions extends Omit<AnyTransactOptions, 'evenEmpty'> {
 export interface UndoParts {
   readonly log: Log;
   readonly committer: Committer;
+  readonly erasures: Erasures;
   /** Metadata of the batches in the log. */
   readonly metadata: StoreMetadata;
   /** Undefined if the store has no projections. */
@@ -64,7 +66,7 @@ export function undoTransaction(
   let undoes = point instanceof ChosenBatch ? 0 : offsetOf(parts.log, point);
   return {
     body: (tx) => {
-      const batch = readBatch(parts, undoes);
+      const batch = parts.erasures.scrubbed(readBatch(parts, undoes));
       if (batch.events.length > 0 && compensate === undefined) throw eventsError(batch);
       const truncated = compensate === undefined ? truncatedStream(batch.changes) : undefined;
       if (truncated !== undefined) throw truncationError(undoes, truncated);

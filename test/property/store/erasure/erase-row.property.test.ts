@@ -48,6 +48,12 @@ const action = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('reopen' as const), id: person }) },
 );
 
+/** The past rows of a projection go if they had erased values. */
+const withoutCopies = (batch: { readonly changes: readonly { readonly table: string }[] }) => ({
+  ...batch,
+  changes: batch.changes.filter((change) => change.table === 'people'),
+});
+
 /** Batches as plain data, by offset. */
 class Model {
   readonly batches: AnyBatch[] = [];
@@ -107,10 +113,12 @@ type Store = Awaited<ReturnType<typeof open>>;
 /** Compares the batches and states of a store with those of the model. */
 function compare(store: Pick<Store, 'batch' | 'asOf' | 'head'>, model: Model): void {
   for (const [i, batch] of model.batches.entries()) {
-    expect(store.batch(i + 1)).toEqual(batch);
+    expect(withoutCopies(store.batch(i + 1))).toEqual(withoutCopies(batch));
     expect([...store.asOf(i + 1).people.scan()]).toEqual(model.peopleAt(i + 1));
   }
   expect(store.head).toBe(model.batches.length);
+  const contactsNow = JSON.stringify([...store.asOf(store.head).contacts.scan()]);
+  expect(model.gone.filter((address) => contactsNow.includes(address))).toEqual([]);
 }
 
 it('the history after erasures is that of a naive model, and no file has an erased value', async () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import avsc from 'avsc';
 import * as t from 'io-ts';
-import { json, openStore, projection, readLog, table } from 'memoir';
+import { event, json, openStore, projection, readLog, table } from 'memoir';
 import { avro } from 'memoir/avro';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
 import { sharedLog } from 'memoir/log/shared';
@@ -261,5 +261,53 @@ describe('a log that several processes share', () => {
     await store.restore(await store.snapshot().toBytes(), { codec: avro });
     await expect.poll(() => has('ada@example.org')).toBe(false);
     expect(store.now().people.get('p1')).toEqual({ id: 'p1', email: 'gone', age: 2 });
+  });
+});
+
+describe('a log of which little is in memory', () => {
+  it('has its projections folded again from the files, and remembers the incomplete states', async () => {
+    const openShort = () => openStore({ ...definitions, keep: { batches: 3 }, log: logOf({ segmentBytes: 2 ** 20 }) });
+    const store = await openShort();
+    await fill(store);
+    const target = { table: 'people', key: 'p3' } as const;
+    const names = readdirSync(dir);
+    const dry = await store.erase(target, { dryRun: true });
+    expect([readdirSync(dir), store.head, filesWith('address-13@').length > 0]).toEqual([names, 40, true]);
+    const receipt = await store.erase(target);
+    for (const one of [dry, receipt])
+      expect(one).toMatchObject({ batches: [4, 14, 24, 34], refolded: ['greetings'], searched: [] });
+    for (const address of addressesOf(3)) expect(filesWith(address)).toEqual([]);
+    await store.saveSnapshot();
+    await store.close();
+    await using again = await openShort();
+    expect(again.now().greeted.get('erased')).toEqual({ email: 'erased', at: 34 });
+    expect(() => again.asOf(40).greeted).toThrow('incomplete at offset 40');
+  });
+
+  it('has declared fields erased in events that were stored under older definitions', async () => {
+    const tables = { people };
+    const first = await openStore({ tables, events: { Born: t.strict({ who: t.string, y: t.Int }) }, log: logOf() });
+    await first.transact((tx) => ['p1', 'p2'].map((who) => tx.emit('Born', { who, y: 1971 })));
+    await first.close();
+    const openWith = (toYear: (y: number) => number) => {
+      const Registered = event(t.strict({ person: t.string, year: t.Int }), {
+        aliases: ['Born'],
+        migrate: { 2: ({ who, y }: { who: string; y: number }) => ({ person: who, year: toYear(y) }) },
+        personal: { table: 'people', key: 'person', fields: { year: 0 } },
+      });
+      return openStore({ tables, events: { Registered }, log: logOf() });
+    };
+    const computing = await openWith((y) => y + 1);
+    for (const dryRun of [true, false])
+      await expect(computing.erase({ table: 'people', key: 'p1' }, { dryRun })).rejects.toThrow('migration step');
+    await computing.close();
+    const renaming = await openWith((y) => y);
+    await renaming.erase({ table: 'people', key: 'p1' });
+    await renaming.close();
+    await using again = await openWith((y) => y);
+    expect(again.batch(1).events.map(({ data }) => data)).toEqual([
+      { person: 'erased', year: 0 },
+      { person: 'p2', year: 1971 },
+    ]);
   });
 });

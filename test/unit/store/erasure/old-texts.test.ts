@@ -87,3 +87,63 @@ it('what effects have to do is not lost if its key has an old text', async () =>
   store.check();
   store.close();
 });
+
+describe('a text that other rows have in common with the erased one', () => {
+  const places = table(t.strict({ id: t.string, city: t.string, code: t.string }), { primaryKey: 'id' });
+  const Said = t.strict({ text: t.string, state: t.keyof({ york: null }) });
+
+  async function eraseYork(other: string, texts: readonly string[], options = {}) {
+    const store = createStore({ tables: { places }, events: { Said } });
+    store.transact((tx) => tx.places.insert({ id: 'p1', city: 'York', code: 'YO' }));
+    store.transact((tx) => tx.places.insert({ id: 'p2', city: other, code: '' }));
+    store.transact((tx) => tx.places.delete('p2'));
+    for (const text of texts) store.transact((tx) => tx.emit('Said', { text, state: 'york' }));
+    const { unsure } = await store.erase({ table: 'places', key: 'p1' }, options);
+    return {
+      texts: texts.map((_, i) => store.batch(i + 4).events[0]!.data.text),
+      unsure: unsure.map(({ offset, reason, isReplaced }) => [offset - 4, reason, isReplaced]),
+    };
+  }
+
+  it('is spared inside a value that one of them had, and listed', async () => {
+    expect(await eraseYork('New York', ['YORK', 'NEW YORK, not York', 'New%20York'])).toEqual({
+      texts: ['erased', 'NEW YORK, not erased', 'New%20York'],
+      unsure: [
+        [1, 'spared', false],
+        [2, 'spared', false],
+      ],
+    });
+  });
+
+  it('is replaced only in data about the row if one of them had the same, as is a short one', async () => {
+    expect(await eraseYork('York', ['York', 'p1 in York', 'YO', 'p1 in YO'])).toEqual({
+      texts: ['York', 'erased in erased', 'YO', 'erased in erased'],
+      unsure: [
+        [0, 'shared', false],
+        [1, 'shared', true],
+        [2, 'short', false],
+        [3, 'short', true],
+      ],
+    });
+  });
+
+  it('is replaced only in its own spelling if one of them had another', async () => {
+    expect((await eraseYork('YORK', ['York', 'YORK'])).texts).toEqual(['erased', 'YORK']);
+  });
+
+  it('is replaced everywhere if it is among `texts`', async () => {
+    expect(await eraseYork('New York', ['New york'], { texts: ['York'] })).toEqual({
+      texts: ['New erased'],
+      unsure: [],
+    });
+  });
+
+  it('does not make data be about the row if it is a part of their keys, too', async () => {
+    const users = table(t.strict({ firm: t.string, no: t.Int, name: t.string }), { primaryKey: ['firm', 'no'] });
+    const store = createStore({ tables: { users }, events: { Said } });
+    store.transact((tx) => [1, 2].map((no) => tx.users.insert({ firm: 'acme', no, name: 'Bob' })));
+    store.transact((tx) => tx.emit('Said', { text: 'Bob of acme', state: 'york' }));
+    await store.erase({ table: 'users', key: ['acme', 1] });
+    expect(store.batch(2).events[0]!.data.text).toBe('Bob of acme');
+  });
+});

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { replacerByPattern, replacerByWord, textReplacer } from '../../../../src/store/erasure/text-search.js';
+import { byteSearch } from '../../../../src/store/erasure/byte-search.js';
+import { finderByPattern, finderByWord } from '../../../../src/store/erasure/text-search.js';
 import { TextReplacer } from '../../../../src/store/erasure/text-replacer.js';
 
 const texts = new Map([
@@ -15,11 +16,22 @@ const texts = new Map([
   ['김철수', '某'],
 ]);
 
+const replacerOf = (pairs: Iterable<readonly [string, string]>, spared: string[] = []) =>
+  new TextReplacer(
+    Array.from(pairs, ([old, by]) => ({ old, by })),
+    spared,
+  );
+
 describe.each([
-  ['a pattern', replacerByPattern],
-  ['an index of words', replacerByWord],
-])('replacing texts by %s', (_, create) => {
-  const replace = create(texts);
+  ['a pattern', finderByPattern],
+  ['an index of words', finderByWord],
+])('finding texts by %s', (_, create) => {
+  const find = create([...texts.keys()]);
+  const replace = (text: string) =>
+    find(text).reduceRight(
+      (all, { at, found }) => all.slice(0, at) + texts.get(found)! + all.slice(at + found.length),
+      text,
+    );
 
   it.each([
     ['ada@example.org', 'x@y'],
@@ -44,7 +56,8 @@ describe.each([
 
 it('many texts are replaced in a time that does not depend on their number', () => {
   const many = new Map(Array.from({ length: 50_000 }, (_, i) => [`text-${(i * 7919) % 1e6}x`, 'gone']));
-  const replace = textReplacer(many);
+  const replacer = replacerOf(many);
+  const replace = (text: string) => replacer.replace(text);
   const start = performance.now();
   for (let i = 0; i < 10_000; i++) replace(`a string without any of them, number ${i}`);
   expect(performance.now() - start).toBeLessThan(2000);
@@ -52,7 +65,35 @@ it('many texts are replaced in a time that does not depend on their number', () 
 });
 
 describe('a text replacer', () => {
-  const replacer = new TextReplacer(texts);
+  const replacer = replacerOf(texts);
+
+  it.each([
+    ['ada@example.org', 'To ADA@Example.ORG.', 'To x.'],
+    ['Été', 'l’ÉTÉ, l’été', 'l’x, l’x'],
+    ['Οδυσσεύς', 'ΟΔΥΣΣΕΎΣ!', 'x!'],
+    ['İpek Işık', 'İİ ipek IŞIK', 'İİ x'],
+    ['𐐀𐐁', 'a 𐐨𐐩 b', 'a x b'],
+  ])('finds %o in any letter case, also in bytes', (old, text, expected) => {
+    expect(replacerOf([[old, 'x']]).replace(text)).toBe(expected);
+    expect(byteSearch([old])(new TextEncoder().encode(text))).toBe(true);
+  });
+
+  it('spares whole occurrences of other values', () => {
+    const york = replacerOf([['York', 'x']], ['New York', 'York upon York']);
+    expect(york.replace('NEW YORK, York, renew York, York upon York')).toBe('NEW YORK, x, renew x, York upon York');
+    expect([york.isIn('New York'), york.occursIn('New York')]).toEqual([false, true]);
+  });
+
+  it('finds a text of a megabyte', () => {
+    const long = 'Lorem ipsum '.repeat(80_000).trim();
+    expect(
+      replacerOf([
+        [long, 'x'],
+        ['Ada', 'N.'],
+      ]).replace(`Ada: ${long}.`),
+    ).toBe('N.: x.');
+    expect(byteSearch([long])(new TextEncoder().encode(long))).toBe(true);
+  });
 
   it('copies only data with one of the texts, and keeps the names of fields', () => {
     const data = { Ada: 1, list: ['Ada', NaN, new Date(0)], 'ada@example.org': [{ b: null }] };
