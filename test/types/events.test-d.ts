@@ -17,6 +17,12 @@ type Event = DomainEvent<typeof events>;
 const store = createStore({ tables, events });
 
 describe('events', () => {
+  it('can be state in every kind of store, and only a transaction can truncate their stream', () => {
+    void openStore({ tables, events, streamsAsState: ['order-'], readOnly: true, log: {} as LogPlan });
+    createStore({ tables, events, streamsAsState: true }).transact((tx) => tx.stream('order-1').truncate(2));
+    expectTypeOf(store.stream('order-1')).not.toHaveProperty('truncate');
+  });
+
   it('are inferred from their codecs', () => {
     expectTypeOf(store).toEqualTypeOf<Store<typeof tables, typeof events>>();
     expectTypeOf<Event['type']>().toEqualTypeOf<'Placed' | 'Shipped' | 'Renamed'>();

@@ -11,6 +11,7 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | 'events'
   | 'projections'
   | 'effects'
+  | 'streamsAsState'
   | 'history'
   | 'stateHash'
   | 'keep'

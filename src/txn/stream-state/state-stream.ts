@@ -1,8 +1,7 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import { EVENTS_TABLE } from '../../codecs/evolution/event-rows.js';
-import { copyPlain } from '../../codecs/values/plain-data.js';
+import { cloneData } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
-import type { Meta } from '../../log/batch.js';
 import type { AnyStreamEvent, StreamRange } from '../../log/streams/event-stream.js';
 import { oldestNeeded, spanOf, type Span } from '../../log/streams/stream-span.js';
 import { refusal, type EventDefinitions } from '../emitted-events.js';
@@ -93,7 +92,7 @@ export class StateStream implements AnyStream {
     const { rows, own } = this.#source;
     for (let position = reverse ? to : from; position >= from && position <= to; position += reverse ? -1 : 1) {
       if (position > this.#storedHead) {
-        yield { ...own[position - this.#storedHead - 1]! };
+        yield cloneData(own[position - this.#storedHead - 1]!);
         continue;
       }
       const row = rows(EVENTS_TABLE, [this.name, position]) as EventRow | undefined;
@@ -110,7 +109,7 @@ export class StateStream implements AnyStream {
     if (definition === undefined) return undefined;
     try {
       const copy = definition.normalize(data, new TraversalLimits('EventInvalid')) as AnyStreamEvent['data'];
-      return { offset, at, id, meta: copyPlain(meta, 'MetaInvalid') as Meta, type, data: copy, position };
+      return { offset, at, id, meta: cloneData(meta), type, data: copy, position };
     } catch (error) {
       throw refusal(type, error);
     }

@@ -68,6 +68,15 @@ describe('a stream that is state', () => {
     expect([...store.stream('a').read({ limit: 1 })][0]!.meta).toEqual({});
   });
 
+  it('gives a transaction copies of its own events, too', () => {
+    const { result } = create().transact((tx) => {
+      tx.emit('Paid', { cents: 1, note: '' }, { stream: 'a' });
+      for (const { data } of tx.stream('a').read()) Object.assign(data, { cents: 0 });
+      return centsIn(tx.stream('a'));
+    });
+    expect(result).toEqual([1]);
+  });
+
   it('counts each event once against the limits of a transaction, and against the limits of the store', () => {
     const store = create({ batchChangesMax: 1, rowBytesMax: 10, limits: { rows: 4 } });
     for (const cents of [1, 2, 3]) pay(store, 'a', cents);
