@@ -169,7 +169,8 @@ export class Retention {
     const pin = this.#pins.addFollower(label, next);
     return () => {
       this.#pins.removeFollower(pin);
-      this.#requestMaintenance();
+      // Without checking whether it is needed: that reads all followers, and many may end at once.
+      this.onMaintenanceNeeded();
     };
   }
 

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { createStore, openStore, table } from '../../../src/index.js';
 import { Streams } from '../../../src/log/streams/streams.js';
 import { Cancellation } from '../../../src/platform/abort.js';
+import { Pins } from '../../../src/projections/history/pins.js';
 import { Retention } from '../../../src/projections/history/retention.js';
 import { ReadRanges } from '../../../src/projections/queries/live/read-ranges.js';
 import { TableState } from '../../../src/projections/tables/table-state.js';
@@ -97,6 +98,13 @@ describe('the cost of many transactions that wait for the log', () => {
       store.consume(() => Promise.resolve(), { policy: { block: 1 } });
       await atOnce(count, (id) => store.transact((tx) => tx.notes.put({ id, group: 0 })));
     }));
+});
+
+it('ends many holding followers without searching the others each time', async () => {
+  const store = createStore(options);
+  const followers = ids(100).map(() => store.follow({ hold: true }));
+  const endAll = () => Promise.all(followers.map((follower) => follower.return!()));
+  expect(await callsOf(Pins.prototype, 'oldestFollower', endAll)).toBeLessThan(10);
 });
 
 describe('the cost of one large transaction', () => {
