@@ -1,6 +1,6 @@
 /**
  * What callers get of the log, so that nothing they do to it changes the log. In development it is protected as a
- * whole. In production it is a copy that shares only rows and the data of events: copying those would cost too much.
+ * whole. In production it is a copy that shares only the rows: copying those would cost too much.
  */
 import { cloneData } from '../codecs/values/plain-data.js';
 import { protect } from '../codecs/values/protect.js';
@@ -39,5 +39,5 @@ function copyChange({ table, key, kind, before, after }: AnyChange): AnyChange {
 }
 
 function copyEvent({ type, data, stream, position }: AnyEvent): AnyEvent {
-  return { type, data, stream, position };
+  return { type, data: cloneData(data), stream, position };
 }

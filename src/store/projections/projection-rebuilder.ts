@@ -16,7 +16,7 @@ import {
   type StandaloneProjection,
 } from '../../txn/projection-build/standalone-projection.js';
 import { withReplaced, replaceTables } from '../../txn/projection-build/table-replacement.js';
-import { DependencyRecord } from '../../txn/projection-build/dependency-record.js';
+import { DependencyRecord, type DependencyChange } from '../../txn/projection-build/dependency-record.js';
 import { refuseOutdated } from '../../txn/projection-build/projection-versions.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { StoreWriter } from '../writers/store-writer.js';
@@ -33,6 +33,8 @@ type RebuildWriter = Pick<StoreWriter, 'commit' | 'readOlder'>;
 export class ProjectionRebuilder {
   readonly #parts: StoreParts;
   readonly #writer: RebuildWriter;
+  /** By projection: the change of its dependencies that it is rebuilt for, if its version has stayed the same. */
+  readonly #changes = new Map<string, DependencyChange>();
 
   constructor(parts: StoreParts, writer: RebuildWriter) {
     this.#parts = parts;
@@ -111,6 +113,7 @@ export class ProjectionRebuilder {
     if (change === undefined) return false;
     if (canBuild(this.#parts, this.#writer, definition)) {
       if (change.kind === 'migrations' && change.forbidsUse) gaps.startMigration(name);
+      if (sequences.get(versionSequence(name)) === version) this.#changes.set(name, change);
       return true;
     }
     if (projector!.isHandled(name) || Math.abs(sequences.get(versionSequence(name)) ?? 0) !== version) return false;
@@ -166,8 +169,8 @@ export class ProjectionRebuilder {
     const ordered = sortByDependency(withReplaced(projector!.definitions, definition));
     const restore = projector!.replace(ordered, committer.head + 1, log.head);
     const swap = (tx: OpenTransaction): readonly AnyChange[] => {
-      if (gaps.isMigrating(name)) tx.setSequence(dependencySequence(name, 'since'), tx.offset);
       const changes = replaceTables(tx, state, projector!);
+      if (this.#outdatesPast(name, changes)) tx.setSequence(dependencySequence(name, 'since'), tx.offset);
       if (accept !== undefined) checkAccepted(name, accept(this.#changesOf(definition, changes)));
       return changes;
     };
@@ -176,11 +179,22 @@ export class ProjectionRebuilder {
       projector!.resume(name);
       gaps.close(name, batch.offset);
       gaps.endMigration(name, batch.offset);
+      gaps.addRebuilds((sequence) => batch.sequences?.[sequence]);
       return batch;
     } catch (error) {
       restore();
       throw explainTooLarge(error, name);
     }
+  }
+
+  /**
+   * True if the states before a rebuild must no longer be read. Those of an older version stay readable, and so do
+   * those before a change that has turned out to make no difference.
+   */
+  #outdatesPast(name: string, changes: readonly AnyChange[]): boolean {
+    if (this.#parts.gaps.isMigrating(name)) return true;
+    const change = this.#changes.get(name);
+    return change !== undefined && (change.forbidsUse || changes.length > 0);
   }
 
   #changesOf({ tables }: ProjectionDefinition, changes: readonly AnyChange[]): readonly AnyChange[] {

@@ -141,7 +141,7 @@ function markChangedProjections(parts: StoreParts, written: StoreSchema | undefi
   if (written === undefined) return;
   const { settings, metadata, gaps, log } = parts;
   gaps.addMigrations({ written, today }, log.head);
-  gaps.addRecordedMigrations(metadata.sequences);
+  gaps.addRebuilds((name) => metadata.sequences.get(name));
   for (const [sequence, value] of knownChanges(settings.projections, metadata.sequences, { written, today }))
     metadata.setSequence(sequence, value);
 }

@@ -52,7 +52,7 @@ export function versionSequence(projection: string): string {
   return VERSION_PREFIX + projection;
 }
 
-/** `since` is the offset of the last rebuild after a migration; `DependencyRecord` explains the others. */
+/** `since` is the offset of the last rebuild that outdated older states; `DependencyRecord` explains the others. */
 const DEPENDENCY_KINDS = ['options', 'migrations', 'definitions', 'conversions', 'since'] as const;
 
 export type DependencyKind = (typeof DEPENDENCY_KINDS)[number];

@@ -16,7 +16,7 @@ interface Gap {
 
 /**
  * The offsets at which the tables of a projection are missing or out of date, because a program without the projection
- * wrote the batches, or because its input has been migrated since.
+ * wrote the batches, or because what it depends on has changed since.
  */
 export class ProjectionGaps {
   readonly #projections: readonly ProjectionDefinition[];
@@ -25,8 +25,8 @@ export class ProjectionGaps {
   /** The projections whose tables the present schema lacks. */
   #missing: readonly string[] = [];
   #isFirst = true;
-  /** By projection: the first offset whose tables were made from migrated input; Infinity if there is none yet. */
-  readonly #migratedFrom = new Map<string, number>();
+  /** By projection: the first offset whose tables fit its dependencies; Infinity until a migrated one is rebuilt. */
+  readonly #validFrom = new Map<string, number>();
 
   constructor(projections: readonly ProjectionDefinition[]) {
     this.#projections = projections;
@@ -54,11 +54,11 @@ export class ProjectionGaps {
 
   /** All states so far have tables that were made from input before its migration. */
   startMigration(projection: string): void {
-    this.#migratedFrom.set(projection, Infinity);
+    this.#validFrom.set(projection, Infinity);
   }
 
   endMigration(projection: string, from: number): void {
-    if (this.isMigrating(projection)) this.#migratedFrom.set(projection, from);
+    if (this.isMigrating(projection)) this.#validFrom.set(projection, from);
   }
 
   /** True if the tables can be read at the head. */
@@ -67,20 +67,21 @@ export class ProjectionGaps {
   }
 
   isMigrating(projection: string): boolean {
-    return this.#migratedFrom.get(projection) === Infinity;
+    return this.#validFrom.get(projection) === Infinity;
   }
 
-  /** Adds the migrations that a state records, since the batches before them may not have been read. */
-  addRecordedMigrations(sequences: ReadonlyMap<string, number>): void {
+  /** Adds the rebuilds after changes of dependencies that a state or a batch records. */
+  addRebuilds(valueOf: (sequence: string) => number | undefined): void {
     for (const { name } of this.#projections) {
-      const since = sequences.get(dependencySequence(name, 'since'));
-      if (since !== undefined) this.#migratedFrom.set(name, Math.max(since, this.#migratedFrom.get(name) ?? 0));
+      const since = valueOf(dependencySequence(name, 'since'));
+      if (since !== undefined) this.#validFrom.set(name, Math.max(since, this.#validFrom.get(name) ?? 0));
     }
   }
 
   /** A batch that has the version of a projection also has its rebuilt tables. */
   addBatch({ offset, sequences }: AnyBatch): void {
     if (sequences === undefined) return;
+    this.addRebuilds((name) => sequences[name]);
     for (const { name } of this.#projections) {
       const version = sequences[versionSequence(name)];
       if (version !== undefined && version > 0 && !this.#missing.includes(name)) this.close(name, offset);
@@ -110,17 +111,18 @@ export class ProjectionGaps {
   /** The state has been replaced by one without gaps. */
   reset(): void {
     this.#gaps.clear();
-    this.#migratedFrom.clear();
+    this.#validFrom.clear();
   }
 
   /** @throws `ProjectionStale` if the table belongs to a projection that is out of date at this offset */
   check(table: string, offset: number): void {
-    if (this.#gaps.size + this.#migratedFrom.size === 0) return;
+    if (this.#gaps.size + this.#validFrom.size === 0) return;
     const projection = this.#projections.find(({ tables }) => tables.has(table))?.name;
     const gap = this.#gaps.get(projection!)?.find(({ from, to }) => from <= offset && offset <= to);
-    const first = Math.max((gap?.to ?? -1) + 1, this.#migratedFrom.get(projection!) ?? 0);
+    const first = Math.max((gap?.to ?? -1) + 1, this.#validFrom.get(projection!) ?? 0);
     if (offset >= first) return;
-    const cause = gap === undefined ? '`migrate` has changed the input of' : 'its batch was written without';
+    const cause =
+      gap === undefined ? 'a later release has changed the input or the options of' : 'its batch was written without';
     const hint =
       first === Infinity
         ? 'open the log for writing with this projection, which rebuilds it'

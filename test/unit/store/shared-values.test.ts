@@ -31,8 +31,8 @@ function scribble(value: unknown, isSpared: (value: object) => boolean = () => f
   if (Array.isArray(value)) Reflect.set(value, 'length', 0);
 }
 
-/** Rows and the data of events, which production mode shares. */
-const isShared = (mode: Mode) => (value: object) => mode === 'production' && 'due' in value;
+/** Rows, which production mode shares. */
+const isShared = (mode: Mode) => (value: object) => mode === 'production' && 'shelf' in value;
 
 function filled(mode: Mode) {
   const store = createStore({ tables: { loans, notes }, events, mode, clock: () => 0, lineage: 'one' });

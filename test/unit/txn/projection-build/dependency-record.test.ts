@@ -140,6 +140,7 @@ describe('a projection whose dependencies have changed', () => {
     for (let n = 0; n < 2; n++) {
       await using store = await openStore({ ...after, log });
       expect([store.head, rowsOf(store)]).toMatchObject([2, rows]);
+      expect(errorOf(() => store.asOf(1).result).code).toBe('ProjectionStale');
       store.check();
       await store.saveSnapshot();
     }
@@ -156,6 +157,12 @@ describe('a projection whose dependencies have changed', () => {
       expect(rowsOf(store)).toMatchObject(rows);
       expect(store.stateHash()).toBe(restored.stateHash());
     }
+  });
+
+  it('keeps its past if a changed callback gives the same rows', async () => {
+    const log = await writtenLog(program(totals()));
+    await using store = await openStore({ ...program(totals({ where: () => true })), log });
+    expect([store.head, store.asOf(1).result.get('x')?.n]).toEqual([2, 5]);
   });
 
   it('is rebuilt for another default of a field', async () => {
