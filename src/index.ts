@@ -78,7 +78,15 @@ export type {
   TableWriter,
   View,
 } from './projections/queries/view-types.js';
-export type { BuildStats, HistoryStats, IndexStats, StoreStats, TableStats, WriteStats } from './store/stats.js';
+export type {
+  BuildStats,
+  HistoryStats,
+  IndexStats,
+  StoredLogStats,
+  StoreStats,
+  TableStats,
+  WriteStats,
+} from './store/stats.js';
 export type { Snapshot, SnapshotOptions } from './projections/snapshots/snapshot.js';
 export type { ReadSnapshotOptions, VerifiedSnapshot } from './projections/snapshots/verified-snapshot.js';
 export { projection, valueProjection } from './projections/definition/projection.js';
@@ -132,7 +140,14 @@ export type {
   WritableEventStream,
 } from './txn/transaction-types.js';
 export type { Parked } from './txn/projection-build/parked-batches.js';
-export type { ProjectedStore, ProjectOptions, ReadableStore, RowChange } from './store/types/readable-store.js';
+export type {
+  ProjectedStore,
+  HistoryRange,
+  ProjectOptions,
+  ReadOptions,
+  ReadableStore,
+  RowChange,
+} from './store/types/readable-store.js';
 export type { Rebuilding, RebuildOptions, Rebuilt } from './store/types/rebuild.js';
 export type { Delivery, StoreEffects } from './store/types/effects.js';
 export type { EffectStats } from './store/effects/outbox-reader.js';

@@ -4,7 +4,8 @@ import type { CommandGuard } from './command-guard.js';
 const METHODS = [
   ...['now', 'asOf', 'read', 'batch', 'batchOf', 'lastBatch', 'diff', 'history', 'snapshotThenFollow', 'stream'],
   ...['changes', 'follow', 'consume', 'live', 'waitFor', 'holders', 'stats', 'snapshot', 'stateHash', 'check'],
-  ...['steps', 'firstWhere', 'project'],
+  ...['steps', 'firstWhere', 'project', 'asOfAsync', 'diffAsync', 'stepsAsync', 'firstWhereAsync'],
+  ...['historyAsync', 'streamAsync'],
 ];
 
 /** For `memoir/metrics`. */
@@ -44,5 +45,6 @@ export function readOnlyStore(store: Store<Tables>, guard: CommandGuard): Readab
     lineage: { get: () => store.lineage, enumerable: true },
     head: { get: () => store.head, enumerable: true },
     floor: { get: checked('floor', () => store.floor), enumerable: true },
+    retainedFrom: { get: checked('retainedFrom', () => store.retainedFrom), enumerable: true },
   }) as unknown as ReadableStore<Tables>;
 }

@@ -10,9 +10,9 @@ export interface Source {
   readonly lineage: string;
   readonly head: number;
   readonly floor: number;
-  asOf(point: number | Date, options: { readonly label: string }): Moment;
+  asOfAsync(point: number | Date, options: { readonly label: string }): Promise<Moment>;
   batch(offset: number): AnyBatch;
-  history(table: string, key: unknown): readonly AnyRowChange[];
+  historyAsync(table: string, key: unknown): Promise<readonly AnyRowChange[]>;
   stats(): StoreStats;
   waitFor(offset: number, options: { readonly signal: AbortSignal }): Promise<void>;
   /** Only in stores that can be written. */
@@ -76,7 +76,7 @@ export interface AnyRowChange extends BatchHead {
 
 /** Calls `read` with the state after a batch, and closes the view afterwards. */
 export async function readAt<A>(source: Source, offset: number, read: (moment: Moment) => A | Promise<A>): Promise<A> {
-  const moment = source.asOf(offset, { label: 'inspector' });
+  const moment = await source.asOfAsync(offset, { label: 'inspector' });
   try {
     return await read(moment);
   } finally {

@@ -55,6 +55,10 @@ export interface SnapshotStore extends ReadableSnapshotStore {
   save(offset: number, chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /** Removes the snapshots before an offset, except for the newest `keep` snapshots. */
   prune(before: number, keep: number): Promise<void>;
+  /** Removes these snapshots. Without it, older snapshots do not stay as checkpoints. */
+  remove?(offsets: readonly number[]): Promise<void>;
+  /** The size of a snapshot, in bytes. Without it, all are taken to be as large as the newest one. */
+  sizeOf?(offset: number): Promise<number>;
   setAside(offset: number): Promise<void>;
   /** Excludes the snapshots after an offset, because the log lost the batches they contain and will hold others. */
   dropAfter(offset: number): Promise<void>;
@@ -176,10 +180,11 @@ export interface ByteLog extends ReadableLog {
   /** How long the log takes to make entries durable. Default: not measured. */
   readonly syncs?: DurationHistogram;
   /**
-   * Whether a store saves snapshots and removes old entries if `snapshotEvery` is absent: `bounded` means that it does,
-   * `kept` only if `keep` is given. Default: it saves no snapshots by itself.
+   * What the log retains unless the options of the store say otherwise. `all`: everything. `bounded`: what the store
+   * keeps in memory. `kept`: everything, unless `snapshotEvery` is given. With any of them, the store saves snapshots
+   * by itself. Default: as `bounded`, but it saves none.
    */
-  readonly history?: 'bounded' | 'kept';
+  readonly history?: 'all' | 'bounded' | 'kept';
   readonly shelf: SnapshotStore;
   /**
    * Appends a group of entries; resolves when they are durable. Rejects with `LogRefused` or `OutcomeUnknown`.

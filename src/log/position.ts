@@ -1,5 +1,5 @@
 import { MemoirError, show } from '../platform/errors.js';
-import type { Log } from './log.js';
+import type { ReadOnlyLog } from './log.js';
 
 /** An offset in a particular log. A bare offset refers to the current lineage, and is valid only within the process. */
 export interface Position {
@@ -8,7 +8,7 @@ export interface Position {
 }
 
 /** Validates an offset or position and returns the offset. @throws `OffsetInvalid`, `LineageChanged` */
-export function offsetOf(log: Log, position: number | Position): number {
+export function offsetOf(log: ReadOnlyLog, position: number | Position): number {
   const offset: unknown = typeof position === 'object' ? (position as Position | null)?.offset : position;
   if (typeof offset !== 'number' || !Number.isSafeInteger(offset) || offset < 0) {
     const message = `an offset must be a whole number from 0 or { lineage, offset }, got ${show(position)}`;
@@ -19,7 +19,7 @@ export function offsetOf(log: Log, position: number | Position): number {
   return offset;
 }
 
-export function lineageChangedError(log: Log, requested: string): MemoirError {
+export function lineageChangedError(log: ReadOnlyLog, requested: string): MemoirError {
   const { lineage, head } = log;
   const reason =
     requested === lineage
@@ -30,21 +30,33 @@ export function lineageChangedError(log: Log, requested: string): MemoirError {
 }
 
 /** The first offset to read. @throws if it is before the floor or more than one after the head */
-export function startOffset(log: Log, from: number | Position, floor = log.floor): number {
+export function startOffset(log: ReadOnlyLog, from: number | Position, floor = log.floor): number {
   const offset = Math.max(1, offsetOf(log, from));
   if (offset < floor) throw compactedError(log, offset, floor);
   if (offset > log.head + 1) throw inFutureError(log, offset);
   return offset;
 }
 
-/** The error for a batch that retention has removed. */
-export function compactedError(log: Pick<Log, 'floor' | 'head'>, requested: number, floor = log.floor): MemoirError {
-  const reason = requested === 0 ? 'offset 0 has no batch' : `batch ${requested} has been removed`;
-  const message = `${reason}; the oldest readable batch is ${floor}. Start there, or raise \`keep\``;
-  return new MemoirError('OffsetCompacted', message, { requested, floor, head: log.head });
+interface Bounds extends Pick<ReadOnlyLog, 'floor' | 'head'> {
+  /** The oldest batch that can be read with a promise. Default: the floor. */
+  readonly retainedFrom?: number;
 }
 
-export function inFutureError({ floor, head }: Pick<Log, 'floor' | 'head'>, requested: number): MemoirError {
+/** The error for a batch that retention has removed, or that cannot be read synchronously. */
+export function compactedError(log: Bounds, requested: number, floor = log.floor): MemoirError {
+  const { head, retainedFrom = floor } = log;
+  if (retainedFrom < floor && requested >= retainedFrom - 1) {
+    const message =
+      `batch ${requested} is not in memory, which begins with ${floor}, and this log cannot be read synchronously. ` +
+      'Use `asOfAsync`, `historyAsync`, `diffAsync`, `stepsAsync`, `firstWhereAsync` or `follow`';
+    return new MemoirError('OffsetCompacted', message, { reason: 'AsyncReadNeeded', requested, floor, head });
+  }
+  const reason = requested === 0 ? 'offset 0 has no batch' : `batch ${requested} has been removed`;
+  const message = `${reason}; the oldest readable batch is ${floor}. Start there, or raise \`keep\` or \`retain\``;
+  return new MemoirError('OffsetCompacted', message, { requested, floor, head });
+}
+
+export function inFutureError({ floor, head }: Bounds, requested: number): MemoirError {
   const message = `batch ${requested} does not exist yet; the newest is ${head}`;
   return new MemoirError('OffsetInFuture', message, { requested, floor, head });
 }

@@ -3,19 +3,33 @@ import { show } from '../platform/errors.js';
 /** How much history a store keeps: everything, or as much as all the given limits allow. */
 export type Keep = 'all' | { readonly batches?: number; readonly ageMs?: number; readonly bytes?: number };
 
-/** Validates `keep`; returns the invalid option and what is wrong with it, or undefined. */
-export function keepOptionError(keep: unknown): { readonly path: string; readonly says: string } | undefined {
+export const DEFAULT_KEEP = { batches: 100_000 } as const;
+
+/** Validates `keep` or `retain`; returns the invalid option and what is wrong with it, or undefined. */
+export function keepOptionError(
+  keep: unknown,
+  option = 'keep',
+): { readonly path: string; readonly says: string } | undefined {
   if (keep === 'all') return undefined;
   if (typeof keep !== 'object' || keep === null)
-    return { path: 'keep', says: `must be 'all' or { batches, ageMs, bytes }, got ${show(keep)}` };
+    return { path: option, says: `must be 'all' or { batches, ageMs, bytes }, got ${show(keep)}` };
   const entries = Object.entries(keep) as readonly [string, unknown][];
-  if (entries.length === 0) return { path: 'keep', says: "must have a limit; use 'all' to keep everything" };
+  if (entries.length === 0) return { path: option, says: "must have a limit; use 'all' to keep everything" };
   for (const [name, value] of entries) {
-    const path = `keep.${name}`;
+    const path = `${option}.${name}`;
     if (!['batches', 'ageMs', 'bytes'].includes(name))
       return { path, says: 'does not exist; use batches, ageMs or bytes' };
     const isCount = Number.isSafeInteger(value) || value === Infinity;
     if (!isCount || (value as number) < 0) return { path, says: `must be a whole number from 0, got ${show(value)}` };
   }
   return undefined;
+}
+
+/** The limits of both. */
+export function narrower(one: Keep, other: Keep): Keep {
+  if (one === 'all' || other === 'all') return one === 'all' ? other : one;
+  const limits = (['batches', 'ageMs', 'bytes'] as const)
+    .filter((name) => name in one || name in other)
+    .map((name) => [name, Math.min(one[name] ?? Infinity, other[name] ?? Infinity)] as const);
+  return Object.fromEntries(limits);
 }

@@ -29,8 +29,8 @@ export interface HistogramMetric extends MetricDefinition {
   readonly source: 'durations' | 'syncs';
 }
 
-/** The metrics of a store as a whole. */
-const TOTALS: readonly (Omit<NumberMetric, 'read'> & { readonly read: (stats: StoreStats) => number })[] = [
+/** The metrics of a store as a whole. One that reads undefined does not apply to the store. */
+const TOTALS: readonly (Omit<NumberMetric, 'read'> & { readonly read: (stats: StoreStats) => number | undefined })[] = [
   {
     ...{ prometheus: 'memoir_transactions_total', openTelemetry: 'memoir.transactions' },
     ...{ kind: 'counter', unit: '{transaction}', help: 'Committed transactions.' },
@@ -62,8 +62,24 @@ const TOTALS: readonly (Omit<NumberMetric, 'read'> & { readonly read: (stats: St
     read: ({ floor }) => floor,
   },
   {
+    prometheus: 'memoir_log_size_bytes',
+    openTelemetry: 'memoir.log.size',
+    kind: 'sum',
+    unit: 'By',
+    help: 'Size of the batches in the folder.',
+    read: ({ stored }) => stored?.bytes,
+  },
+  {
+    prometheus: 'memoir_log_disk_free_bytes',
+    openTelemetry: 'memoir.log.disk.free',
+    kind: 'gauge',
+    unit: 'By',
+    help: 'Free space on the disk of the folder.',
+    read: ({ stored }) => stored?.disk?.free,
+  },
+  {
     ...{ prometheus: 'memoir_history_size_bytes', openTelemetry: 'memoir.history.size' },
-    ...{ kind: 'sum', unit: 'By', help: 'Estimated memory of the readable batches.' },
+    ...{ kind: 'sum', unit: 'By', help: 'Estimated size of the batches in memory.' },
     read: ({ log }) => log.bytes,
   },
   {
@@ -184,7 +200,13 @@ function sum(a: number, b: number): number {
 }
 
 export const NUMBERS: readonly NumberMetric[] = [
-  ...TOTALS.map((metric) => ({ ...metric, read: (stats: StoreStats) => [{ value: metric.read(stats) }] })),
+  ...TOTALS.map((metric) => ({
+    ...metric,
+    read(stats: StoreStats) {
+      const value = metric.read(stats);
+      return value === undefined ? [] : [{ value }];
+    },
+  })),
   ...TABLES.map((metric) => ({
     ...metric,
     read: ({ tables }: StoreStats) =>

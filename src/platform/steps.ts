@@ -22,12 +22,14 @@ export function* settled<A>(value: A): Steps<Awaited<A>> {
   return (RESULT in value ? value[RESULT] : yield value) as Awaited<A>;
 }
 
-export async function runSteps<A>(steps: Steps<A>): Promise<A> {
+/** @param check is called after each wait; what it throws is thrown in the steps */
+export async function runSteps<A>(steps: Steps<A>, check?: () => void): Promise<A> {
   let step = steps.next();
   while (step.done !== true) {
     let value: unknown;
     try {
       value = await step.value;
+      check?.();
     } catch (error) {
       step = steps.throw(error);
       continue;

@@ -2,6 +2,7 @@ import type { NamedConsumers } from './consumers/named-consumers.js';
 import { DurableStore, type DurableStoreParts } from './durable-store.js';
 import { OutboxProcessor } from './effects/outbox-processor.js';
 import { followStore } from './projections/follow-store.js';
+import type { OlderBatches } from './projections/refolded-batches.js';
 import { ReadableStore } from './readable-store.js';
 import type { StoreParts } from './store-parts.js';
 import { WritableStore } from './writable-store.js';
@@ -42,6 +43,10 @@ export function startEffects(
 }
 
 /** Makes a store that only reads from these parts. Its batches come from elsewhere. */
-export function readOnlyStore(parts: StoreParts, close: () => void | Promise<void>): ReadableStore {
-  return new ReadableStore({ parts, close, project: (...given) => followStore(parts, undefined, ...given) });
+export function readOnlyStore(
+  parts: StoreParts,
+  close: () => void | Promise<void>,
+  older?: OlderBatches,
+): ReadableStore {
+  return new ReadableStore({ parts, close, project: (...given) => followStore(parts, older, ...given) });
 }

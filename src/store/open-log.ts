@@ -1,8 +1,9 @@
+import { narrower, type Keep } from '../log/retention-options.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { ByteLog, LogPlan } from '../log/byte-log.js';
-import { resolveStoreOptions, type StoreSettings } from './store-options.js';
+import { checkKeep, resolveStoreOptions, type StoreSettings } from './store-options.js';
 import type { StoreOptions } from './types/options.js';
 
 /** Time between two attempts to open a locked log, in ms. */
@@ -27,8 +28,15 @@ export function checkPlan(plan: LogPlan): void {
     throw invalid('log', `must be a log such as \`fileLog({ dir })\` from memoir/log/file, got ${show(plan)}`);
 }
 
-/** The log provides the defaults of `codec` and `keep`. */
-export function settingsWith(plan: LogPlan, options: StoreOptions<Tables>, isReadOnly = false): StoreSettings {
+/** The log provides the defaults of `codec` and `keep`. Without `retain`, a given `keep` limits the log, too. */
+export function settingsWith(
+  plan: LogPlan,
+  { retain, ...options }: StoreOptions<Tables> & { readonly retain?: Keep },
+  isReadOnly = false,
+): StoreSettings {
   const { codec = plan.codec, keep = plan.keep } = options;
-  return resolveStoreOptions({ ...options, codec, ...(keep !== undefined && { keep }) }, isReadOnly);
+  const settings = resolveStoreOptions({ ...options, codec, ...(keep !== undefined && { keep }) }, isReadOnly);
+  if (retain === undefined) return { ...settings, retain: typeof keep === 'object' ? 'window' : keep };
+  checkKeep(retain, 'retain');
+  return { ...settings, retain: retain === 'all' ? retain : { ...retain }, keep: narrower(settings.keep, retain) };
 }

@@ -4,10 +4,10 @@ import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { SharedLogPlan } from '../log/blocks/shared-log.js';
 import type { LogPlan } from '../log/byte-log.js';
+import { retentionOf } from './archive/retention-limit.js';
 import { DurableWriter } from './writers/durable-writer.js';
 import { SnapshotSchedule } from './writers/snapshot-schedule.js';
 import { SyncWriter } from './writers/sync-writer.js';
-import { storedBatches } from './history/stored-batches.js';
 import { NamedConsumers } from './consumers/named-consumers.js';
 import { checkPlan, openLog, settingsWith } from './open-log.js';
 import { readOnlyStore, durableStore } from './compose-store.js';
@@ -185,22 +185,21 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
     let queue: CommitQueue | undefined;
     const metadata = new StoreMetadata(idWindow, stateHash ? new StateHashHistory() : undefined);
     const consumers = durableLog.positions && (await NamedConsumers.load(durableLog.positions, durableLog));
-    const hasLimits = [plan.snapshotEvery, plan.keep, options.keep].some((limit) => limit !== undefined);
-    const compacts = hasLimits || durableLog.history !== 'kept';
-    const savesByDefault = compacts && durableLog.history !== undefined;
-    const schedule = new SnapshotSchedule(plan.snapshotEvery ?? (savesByDefault ? undefined : {}));
-    const parts = await recoverStore({
+    const schedule = new SnapshotSchedule(plan.snapshotEvery ?? (durableLog.history === undefined ? {} : undefined));
+    const { parts, archive } = await recoverStore({
       ...{ settings, durableLog, consumers, schedule },
+      retainsAll: () => retentionOf(settings, metadata, { log: durableLog, plan }) === 'all',
       allMetadata: [metadata, new StoreMetadata(idWindow, undefined, metadata)],
       createCommitter: (init) => (queue = new CommitQueue({ ...init, ...queueParts })),
     });
     parts.transactionParts.streamState.checkOption();
-    const writer = new DurableWriter({ parts, queue: queue!, durableLog, appendedLog, schedule, compacts });
+    const writer = new DurableWriter({ parts, archive, queue: queue!, durableLog, appendedLog, schedule, plan });
+    await writer.markLog();
     await runUpgrades({ parts, writer, log: durableLog, schedule });
     // Those of a snapshot were checked before it was written to the log.
     if (settings.snapshot === undefined) await checkReferencesInSlices(parts.engine, settings);
     await new ProjectionRebuilder(parts, writer).rebuildStale();
-    parts.streams.stored = storedBatches(parts, durableLog, () => writer.whenLogIsIdle());
+    writer.start();
     consumers?.start();
     return durableStore(parts, sync ? new SyncWriter(parts, queue!, writer) : writer, consumers);
   } catch (error) {
@@ -246,5 +245,5 @@ async function openToRead(options: FollowingOptions<Tables>): Promise<ReadableSt
     await follower.close();
     throw error;
   }
-  return readOnlyStore(follower.parts, () => follower.close());
+  return readOnlyStore(follower.parts, () => follower.close(), follower.archive);
 }

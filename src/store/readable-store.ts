@@ -3,22 +3,24 @@ import { map } from 'rxjs';
 import type { Abort } from '../platform/abort.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import type { AnyBatch } from '../log/batch.js';
-import { handOutBatch, handOutChanges, handOutHistory } from '../log/hand-out.js';
+import { handOutBatch } from '../log/hand-out.js';
 import type { AnyHandler } from '../log/streams/consumer.js';
 import { LoggedStream } from '../log/streams/event-stream.js';
-import { compactedError, inFutureError, offsetOf, startOffset, type Position } from '../log/position.js';
+import { compactedError, inFutureError, offsetOf, type Position } from '../log/position.js';
 import type { AnyConsumeOptions, AnyStreamOptions } from '../log/streams/streams.js';
-import { historyOf } from '../projections/history/row-history.js';
+import { SYNC, type Pacer } from '../platform/pacer.js';
+import { runStepsNow, type Steps } from '../platform/steps.js';
 import type { LiveOptions } from '../projections/queries/live/live-queries.js';
 import type { ViewFacade } from '../projections/queries/view.js';
 import type { Snapshot } from '../projections/snapshots/snapshot.js';
-import { diff } from '../projections/tables/diff.js';
 import { findBatch } from '../txn/metadata/find-batch.js';
 import { checkStream } from '../txn/emitted-events.js';
 import { visibleRows } from '../txn/stream-state/stream-tables.js';
 import { checkStore } from './check-store.js';
 import { firstWhere, type Condition } from './history/first-where.js';
-import { stepsOf, type AnyStepsRange } from './history/steps.js';
+import { readDiff, readRowHistory } from './history/past-reads.js';
+import { SlicedRead } from './history/sliced-read.js';
+import { stepsInSlices, stepsOf, type AnyStepsRange } from './history/steps.js';
 import { statsOf } from './stats.js';
 import type { StoreParts } from './store-parts.js';
 import { takeSnapshot } from './snapshots/take-snapshot.js';
@@ -30,6 +32,10 @@ export interface ReadableStoreParts {
   /** Starts a projection that follows the store. */
   readonly project: (projection: unknown, options: ProjectOptions) => Promise<unknown>;
   readonly close: () => void | Promise<void>;
+}
+
+interface Abortable {
+  readonly signal?: Abort;
 }
 
 /** The key of a method for `memoir/metrics`, which a read-only copy of the methods has, too. */
@@ -64,7 +70,11 @@ export class ReadableStore {
   }
 
   get floor(): number {
-    return this.#parts.log.floor;
+    return this.#parts.retained.floor;
+  }
+
+  get retainedFrom(): number {
+    return this.#parts.retained.retainedFrom;
   }
 
   now(options: { readonly label?: string } = {}): ViewFacade {
@@ -76,7 +86,16 @@ export class ReadableStore {
   asOf(point: number | Date | Position, options: { readonly label?: string } = {}): ViewFacade {
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('asOf', options, ['label']);
-    return this.#parts.views.asOf(point, options.label);
+    return runStepsNow(this.#parts.views.asOf(point, options.label ?? 'asOf()', SYNC));
+  }
+
+  async asOfAsync(
+    point: number | Date | Position,
+    options: { readonly label?: string } & Abortable = {},
+  ): Promise<ViewFacade> {
+    checkOptions('asOfAsync', options, ['label', 'signal']);
+    const { label = 'asOfAsync()' } = options;
+    return this.#inSlices(options, (pacer) => this.#parts.views.asOf(point, label, pacer));
   }
 
   read<A>(query: (view: ViewFacade) => A): A {
@@ -87,10 +106,12 @@ export class ReadableStore {
 
   diff(from: number | Position, to: number | Position): unknown {
     this.#parts.liveQueries.refuseUntrackedRead();
-    const { log } = this.#parts;
-    // An offset means the state after its batch, so the batch before the floor is a valid end, too.
-    const checked = (point: number | Position): number => startOffset(log, offsetOf(log, point) + 1) - 1;
-    return handOutChanges(diff(log, checked(from), checked(to)), this.#parts.settings.development);
+    return runStepsNow(readDiff(this.#parts, from, to, SYNC));
+  }
+
+  async diffAsync(from: number | Position, to: number | Position, options: Abortable = {}): Promise<unknown> {
+    checkOptions('diffAsync', options, ['signal']);
+    return this.#inSlices(options, (pacer) => readDiff(this.#parts, from, to, pacer));
   }
 
   steps(range: AnyStepsRange = {}): unknown {
@@ -98,17 +119,37 @@ export class ReadableStore {
     return stepsOf(this.#parts, range);
   }
 
-  firstWhere(condition: Condition, options: { readonly from?: number | Position } = {}): unknown {
-    this.#parts.liveQueries.refuseUntrackedRead();
-    return firstWhere(this.#parts, condition, options);
+  stepsAsync(range: AnyStepsRange & Abortable = {}): unknown {
+    return stepsInSlices(this.#parts, range);
   }
 
-  history(name: string, key: unknown): unknown {
+  firstWhere(condition: Condition, options: { readonly from?: number | Position } = {}): unknown {
     this.#parts.liveQueries.refuseUntrackedRead();
-    const table = this.#parts.engine.tables.get(name);
-    if (table === undefined) throw new MemoirError('OptionInvalid', `the store has no table ${show(name)}`);
-    const { log, retention, settings } = this.#parts;
-    return handOutHistory(historyOf(table, table.toPrimaryKey(key), log, retention), settings.development);
+    checkOptions('firstWhere', options, ['from']);
+    return runStepsNow(firstWhere(this.#parts, condition, options.from, SYNC));
+  }
+
+  async firstWhereAsync(
+    condition: Condition,
+    options: { readonly from?: number | Position } & Abortable = {},
+  ): Promise<unknown> {
+    checkOptions('firstWhereAsync', options, ['from', 'signal']);
+    return this.#inSlices(options, (pacer) => firstWhere(this.#parts, condition, options.from, pacer));
+  }
+
+  history(table: string, key: unknown, range: AnyStepsRange = {}): unknown {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    checkOptions('history', range, ['from', 'to']);
+    return runStepsNow(readRowHistory(this.#parts, { table, key }, range, SYNC));
+  }
+
+  async historyAsync(table: string, key: unknown, range: AnyStepsRange & Abortable = {}): Promise<unknown> {
+    checkOptions('historyAsync', range, ['from', 'to', 'signal']);
+    return this.#inSlices(range, (pacer) => readRowHistory(this.#parts, { table, key }, range, pacer));
+  }
+
+  #inSlices<A>({ signal }: Abortable, work: (pacer: Pacer) => Steps<A>): Promise<A> {
+    return new SlicedRead(this.#parts, signal).run(work);
   }
 
   live(query: (view: never) => unknown, options: LiveOptions & { readonly stamped?: boolean } = {}): unknown {
@@ -141,12 +182,12 @@ export class ReadableStore {
 
   batch(offset: number | Position): unknown {
     this.#parts.liveQueries.refuseUntrackedRead();
-    return this.#handOut(this.#parts.log.at(offsetOf(this.#parts.log, offset)));
+    return this.#handOut(this.#parts.retained.at(offsetOf(this.#parts.log, offset)));
   }
 
   batchOf(id: string): unknown {
     this.#parts.liveQueries.refuseUntrackedRead();
-    return this.#handOut(findBatch(id, this.#parts.metadata, this.#parts.log));
+    return this.#handOut(findBatch(id, this.#parts.metadata, this.#parts.retained));
   }
 
   lastBatch(): unknown {
@@ -156,8 +197,8 @@ export class ReadableStore {
   /** The newest batch without a copy. */
   [STORED_LAST_BATCH](): AnyBatch | undefined {
     this.#parts.liveQueries.refuseUntrackedRead();
-    const { log, metadata } = this.#parts;
-    return log.find(log.head) ?? metadata.newest;
+    const { log, retained, metadata } = this.#parts;
+    return log.find(log.head) ?? metadata.newest ?? retained.find(log.head);
   }
 
   #handOut(batch: AnyBatch | undefined): AnyBatch | undefined {
@@ -177,11 +218,26 @@ export class ReadableStore {
   }
 
   stream(name: unknown): unknown {
+    return this.#openStream(name).stream;
+  }
+
+  async streamAsync(name: unknown, options: Abortable = {}): Promise<unknown> {
+    checkOptions('streamAsync', options, ['signal']);
+    const { stream, logged } = this.#openStream(name);
+    const { archive } = this.#parts.retained;
+    if (archive === undefined || archive.isSync || stream.floor === 1) return stream;
+    const found = await this.#inSlices(options, (pacer) => archive.scanStream(logged.name, pacer));
+    LoggedStream.useScan(logged, { found });
+    return stream;
+  }
+
+  /** `stream` reads from `logged` the events that are not part of the state. */
+  #openStream(name: unknown) {
     this.#parts.liveQueries.refuseUntrackedRead();
     checkStream(name);
-    const { log, metadata, transactionParts } = this.#parts;
+    const { retained: log, metadata, transactionParts } = this.#parts;
     const logged = new LoggedStream({ log, name, head: metadata.streams.get(name) ?? 0, tail: [] });
-    return transactionParts.streamState.open(logged, visibleRows(this.#parts));
+    return { logged, stream: transactionParts.streamState.open(logged, visibleRows(this.#parts)) };
   }
 
   snapshotThenFollow<A>(query: (view: ViewFacade) => A): { readonly value: A; readonly next: Position } {

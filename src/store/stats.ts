@@ -1,5 +1,6 @@
 import type { IndexesOf, Tables } from '../codecs/definitions/table-types.js';
 import type { Log } from '../log/log.js';
+import type { RetainedLog } from '../log/retained-log.js';
 import type { DurationStats } from '../platform/duration-histogram.js';
 import type { Subscriber, Subscribers } from '../log/streams/subscribers.js';
 import type { QuotaStats } from '../projections/tables/quotas.js';
@@ -44,8 +45,10 @@ export interface StoreStats<S extends Tables = Tables> {
   readonly tables: { readonly [N in keyof S & string]: TableStats<keyof IndexesOf<S[N]> & string> };
   /** The limits of the store and its tables, and how much of each is used. */
   readonly limits: readonly QuotaStats[];
-  /** The readable batches. Bytes are estimated from their rows: strings by their length, other values 8. */
+  /** The batches in memory. Bytes are estimated from their rows: strings by their length, other values 8. */
   readonly log: { readonly batches: number; readonly bytes: number };
+  /** Absent if the store retains only what is in memory. */
+  readonly stored?: StoredLogStats;
   readonly history: HistoryStats;
   /** Readers that prevent history from being reclaimed, oldest first. */
   readonly pins: readonly PinStats[];
@@ -58,6 +61,16 @@ export interface StoreStats<S extends Tables = Tables> {
   readonly writes: WriteStats;
   /** The number of live queries with subscribers, and how often live queries have run since the store was opened. */
   readonly liveQueries: { readonly open: number; readonly runs: number };
+}
+
+/** What a log outside the process retains. */
+export interface StoredLogStats {
+  /** As `store.retainedFrom`. */
+  readonly from: number;
+  /** The size of its batches. Only for folders. */
+  readonly bytes?: number;
+  /** The free and the total bytes of the disk, as of the last MiB that was written. Only for the writer of a folder. */
+  readonly disk?: { readonly free: number; readonly total: number };
 }
 
 /** What a store has written since it was opened. Batches that it got from other processes do not count. */
@@ -101,6 +114,7 @@ export interface BuildStats {
 export interface StatsParts {
   readonly engine: Engine;
   readonly log: Log;
+  readonly retained: RetainedLog;
   readonly retention: Retention;
   readonly reconstruction: {
     readonly rangeCount: number;
@@ -116,14 +130,16 @@ export interface StatsParts {
 /** Collects counts that the parts maintain anyway, without reading any row, entry, version or batch. */
 export function statsOf(parts: StatsParts): StoreStats {
   const { engine, log, retention, reconstruction, subscribers, liveQueries, outbox } = parts;
-  const { head, floor } = log;
+  const { head } = log;
+  const { floor, retainedFrom, archive } = parts.retained;
   const version = retention.versions.at(head);
   return {
     head,
     floor,
     tables: Object.fromEntries([...engine.tables].map(([name, table]) => [name, tableStats(table, version)])),
     limits: engine.quotas?.stats(engine.tables) ?? [],
-    log: { batches: head - floor + 1, bytes: retention.logBytes },
+    log: { batches: head - log.floor + 1, bytes: retention.logBytes },
+    ...(archive && { stored: { from: retainedFrom, ...archive.sizes } }),
     history: {
       from: Math.max(retention.oldestInMemory, retention.oldestState),
       checkpoints: reconstruction.checkpoints.all.length,

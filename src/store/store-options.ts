@@ -12,7 +12,7 @@ import { UnknownFieldShapes } from '../codecs/evolution/unknown-field-shapes.js'
 import type { DroppedTables } from '../codecs/evolution/current-schema.js';
 import type { ByteCodec } from '../codecs/schema/byte-codec.js';
 import { json } from '../codecs/json/json-codec.js';
-import { keepOptionError, type Keep } from '../log/retention-options.js';
+import { DEFAULT_KEEP, keepOptionError, type Keep } from '../log/retention-options.js';
 import type { HistorySettings } from '../projections/history/retention.js';
 import { resolveProjections } from '../projections/definition/projection-dependencies.js';
 import type { ProjectionDefinition } from '../projections/definition/projection.js';
@@ -50,6 +50,8 @@ export interface StoreSettings extends Required<
   >
 > {
   readonly history: HistorySettings;
+  /** What a log outside the process retains: `window` for the batches in memory. Undefined if the log decides. */
+  readonly retain?: Keep | 'window' | undefined;
   readonly migrate: unknown;
   readonly personalMeta: readonly PersonalRule[];
   readonly upgrades: readonly UpgradeDefinition[];
@@ -124,7 +126,7 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
   for (const name of Object.keys(options)) {
     if (!NAMES.has(name)) throw invalid(name, `unknown option: use ${[...NAMES].join(', ')}`);
   }
-  const { mode = 'development', keep = { batches: 100_000 } } = options;
+  const { mode = 'development', keep = DEFAULT_KEEP } = options;
   if (!['development', 'production'].includes(mode))
     throw invalid('mode', `must be 'development' or 'production', got ${show(mode)}`);
   checkKeep(keep);
@@ -244,8 +246,8 @@ function markMigrated(
 }
 
 /** @throws `DefinitionInvalid` */
-export function checkKeep(keep: Keep): void {
-  const fault = keepOptionError(keep);
+export function checkKeep(keep: Keep, option?: string): void {
+  const fault = keepOptionError(keep, option);
   if (fault !== undefined) throw invalid(fault.path, fault.says);
 }
 

@@ -5,6 +5,7 @@ import { Feed } from '../log/memory/feed.js';
 import type { MemoryLog } from '../log/memory/memory-log.js';
 import { BackgroundEncoder } from '../log/memory/background-encoder.js';
 import type { SegmentCodec } from '../log/memory/encoded-segment.js';
+import { RetainedLog } from '../log/retained-log.js';
 import { Streams } from '../log/streams/streams.js';
 import { Subscribers } from '../log/streams/subscribers.js';
 import type { Engine } from '../projections/tables/engine.js';
@@ -47,6 +48,7 @@ export interface StorePartsInit {
   /** For a durable log: metadata that includes the pending batches. Default: `metadata`. */
   readonly pending?: StoreMetadata;
   readonly gaps?: ProjectionGaps;
+  readonly retained?: RetainedLog;
   /** @param written returns the encoding of batches under the current schema */
   readonly createCommitter: (feed: Feed, retention: Retention, written: () => BatchFormat) => Committer;
 }
@@ -55,7 +57,10 @@ export interface StorePartsInit {
 export interface StoreParts {
   readonly settings: StoreSettings;
   readonly engine: Engine;
+  /** The batches in memory. */
   readonly log: MemoryLog;
+  /** Those and the older ones of a log outside the process. */
+  readonly retained: RetainedLog;
   readonly feed: Feed;
   readonly retention: Retention;
   readonly subscribers: Subscribers;
@@ -85,22 +90,22 @@ export interface StoreParts {
 
 /** Creates the parts of a store and connects them. */
 export function createStoreParts(init: StorePartsInit): StoreParts {
-  const { settings, engine, log, metadata, createCommitter } = init;
-  const { pending = metadata, gaps = new ProjectionGaps(settings.projections) } = init;
-  const { keep, history, pinnedBytesMax, clock, onError, development, projections, constraints } = settings;
+  const { settings, engine, log, metadata, pending = metadata, createCommitter } = init;
+  const { gaps = new ProjectionGaps(settings.projections), retained = new RetainedLog(log) } = init;
+  const { keep, history, pinnedBytesMax, clock, onError, development, projections } = settings;
   const { elapsed, pause, reclaimer, steadyClock } = platform;
   if (metadata.hash !== undefined) metadata.hash.log = log;
   const feed = new Feed(log, onError);
   const subscribers = new Subscribers();
   const retention = new Retention(engine, log, { keep, history, pinnedBytesMax, clock, steadyClock });
   const { written, snapshotLayout } = createEncodings(settings, engine);
-  const reconstruction = createReconstruction(settings, { engine, log, feed, retention, layout: snapshotLayout });
+  const reconstruction = createReconstruction(settings, { engine, log, retained, feed, retention }, snapshotLayout);
   const projector = projections.length === 0 ? undefined : new Projector(projections, settings);
   const tableNames = new Set(engine.tables.keys());
   const classes = new FacadeClasses(tableNames, derivedTables(settings), development);
   const incomplete = new IncompleteStates({ log, metadata, projections, check: gaps.check.bind(gaps) });
   const erasures = new Erasures<StoreErasure>(log);
-  const views = new ViewFactory({ engine, log, retention, reconstruction, classes, reclaimer, incomplete });
+  const views = new ViewFactory({ engine, log, retained, retention, reconstruction, classes, reclaimer, incomplete });
   feed.add(views);
   const outbox = settings.outbox && new OutboxReader({ outbox: settings.outbox, log, feed, views });
   feed.add(new BackgroundEncoder({ log, codec: createSegmentCodec(written, development), elapsed, pause }));
@@ -112,7 +117,8 @@ export function createStoreParts(init: StorePartsInit): StoreParts {
     ...{ metadata: pending, events: settings.events, limits: settings, projector, outbox: settings.outbox },
     upgrades: settings.upgrades,
     erasures,
-    openStream: streamOpener(log, committer, erasures),
+    retained,
+    openStream: streamOpener(retained, committer, erasures),
     streamState: new StreamState(settings, pending),
     lineage: settings.machine?.lineage,
     trackReads: readTracker({ engine, log, committer, liveQueries, classes }),
@@ -120,23 +126,43 @@ export function createStoreParts(init: StorePartsInit): StoreParts {
     expirer: new Expirer({ ...settings, engine, steadyClock }),
   };
   const transactions = new TransactionRunner(transactionParts);
-  const schema = new SchemaChanges({
-    ...{ engine, committer, liveQueries, transactions, elapsed, pause, onError, constraints },
-    projector,
-    checkOpen: () => streams.checkOpen(),
-    onTableAdded: (name) => {
+  const schema = createSchemaChanges(
+    settings,
+    { engine, committer, liveQueries, transactions, projector, streams },
+    (name) => {
       tableNames.add(name);
       classes.add(name);
       views.reset();
     },
-  });
+  );
   return {
     ...{ settings, engine, log, feed, retention, subscribers, reconstruction, views, liveQueries, streams },
     ...{ metadata, transactions, transactionParts, committer, projector, outbox, gaps, schema, snapshotLayout },
+    retained,
     incomplete,
     erasures,
     ...{ writes: new WriteMetrics(), allMetadata: pending === metadata ? [metadata] : [metadata, pending] },
   };
+}
+
+function createSchemaChanges(
+  { onError, constraints }: StoreSettings,
+  {
+    streams,
+    ...parts
+  }: Pick<StoreParts, 'engine' | 'committer' | 'liveQueries' | 'transactions' | 'projector' | 'streams'>,
+  onTableAdded: (name: string) => void,
+): SchemaChanges {
+  const { elapsed, pause } = platform;
+  return new SchemaChanges({
+    ...parts,
+    elapsed,
+    pause,
+    onError,
+    constraints,
+    onTableAdded,
+    checkOpen: () => streams.checkOpen(),
+  });
 }
 
 /** @param tables the names of the tables, including those that are added later */
@@ -199,12 +225,14 @@ function readTracker({
 /** Reconstructs states whose row versions are no longer in memory, and trims unused history in the background. */
 function createReconstruction(
   settings: StoreSettings,
-  parts: Pick<StoreParts, 'engine' | 'log' | 'feed' | 'retention'> & { readonly layout: () => SnapshotLayout },
+  parts: Pick<StoreParts, 'engine' | 'log' | 'retained' | 'feed' | 'retention'>,
+  layout: () => SnapshotLayout,
 ): StateReconstruction {
   const { history, codec, development, onError } = settings;
   const reconstruction = new StateReconstruction({
-    ...{ ...parts, history, codec, development, onError, scheduler: platform },
-    schema: (definitions) => currentSchema({ ...settings, definitions }),
+    ...{ ...parts, layout, history, codec, development, onError, scheduler: platform },
+    // Fields that only old checkpoints have must not become part of what the store writes.
+    schema: (definitions) => ({ ...currentSchema({ ...settings, definitions }), unknownFields: undefined }),
   });
   const { retention, feed } = parts;
   const background = new BackgroundTrim({

@@ -1,13 +1,15 @@
 import type { Table } from '../codecs/definitions/table-types.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
+import type { BatchToUndo } from '../log/archive.js';
 import { offsetOf, type Position } from '../log/position.js';
 import { MemoirError } from '../platform/errors.js';
 import type { VerifiedSnapshot } from '../projections/snapshots/verified-snapshot.js';
 import { AsyncTransactionRunner, type AnyAsyncBody } from '../txn/async/async-transaction-runner.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';
-import { undoTransaction, type AnyUndoOptions } from '../txn/undo/undo-transaction.js';
+import { ChosenBatch, undoTransaction, type AnyUndoOptions } from '../txn/undo/undo-transaction.js';
 import type { OutboxProcessor } from './effects/outbox-processor.js';
 import { WRITTEN_BATCHES, type WrittenBatches } from './history/actor-stacks.js';
+import { SlicedRead } from './history/sliced-read.js';
 import { ProjectionRebuilder } from './projections/projection-rebuilder.js';
 import { eraseRow } from './erasure/erase-row.js';
 import { refusedError } from './erasure/erasure-log.js';
@@ -64,14 +66,24 @@ export class WritableStore extends ReadableStore {
     }
   }
 
-  undo(point: number | Position, options: AnyUndoOptions = {}): unknown {
-    const undo = undoTransaction(this.#parts, point, options);
-    return this.#writer.transact(undo.body, undo.options);
+  undo(point: number | Position | ChosenBatch, options: AnyUndoOptions = {}): unknown {
+    const run = (read?: BatchToUndo): unknown => {
+      const undo = undoTransaction(this.#parts, point, options, read);
+      return this.#writer.transact(undo.body, undo.options);
+    };
+    const { retained } = this.#parts;
+    // The stacks choose among the batches that can be read synchronously.
+    const offset = point instanceof ChosenBatch ? Infinity : offsetOf(retained, point);
+    if (offset >= retained.floor || offset < retained.retainedFrom) return run();
+    // Only logs that processes share cannot be read synchronously, and their transactions return promises anyway.
+    return new SlicedRead(this.#parts, undefined)
+      .run((pacer) => retained.archive!.batchToUndo(offset, pacer))
+      .then(run);
   }
 
   /** For `undoStacks`. */
   [WRITTEN_BATCHES](): WrittenBatches {
-    const { log, committer } = this.#parts;
+    const { retained: log, committer } = this.#parts;
     return { log, committer, hasQueuedCalls: () => this.#writer.hasQueuedCalls === true };
   }
 

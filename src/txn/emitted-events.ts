@@ -1,3 +1,4 @@
+import type { RetainedLog } from '../log/retained-log.js';
 import { messageOf } from '../platform/error-message.js';
 import { checkOptions, MemoirError, show, type ErrorFields } from '../platform/errors.js';
 import type { EventDefinition } from '../codecs/definitions/event.js';
@@ -7,7 +8,6 @@ import { freezePlain, refuseHiddenData, sizeOf } from '../codecs/values/plain-da
 import { blameDepth, TraversalLimits } from '../codecs/values/traversal-limits.js';
 import type { AnyEvent } from '../log/batch.js';
 import { handOutEvent } from '../log/hand-out.js';
-import type { MemoryLog } from '../log/memory/memory-log.js';
 import { LoggedStream, streamEvent, type AnyStreamEvent } from '../log/streams/event-stream.js';
 import type { Erasures } from './erasures.js';
 import type { Committer } from './commit/committer.js';
@@ -153,7 +153,7 @@ export function refusal(event: string, error: unknown): MemoirError {
 export type OpenStream = (name: string, head: number, own: readonly AnyStreamEvent[]) => LoggedStream;
 
 /** Opens streams for transactions, which also see the events of pending batches. */
-export function streamOpener(log: MemoryLog, committer: Committer, erasures: Erasures): OpenStream {
+export function streamOpener(log: RetainedLog, committer: Committer, erasures: Erasures): OpenStream {
   return (name, head, own) => {
     const pending = erasures.isRunning ? scrubbedEvents(name, committer, erasures) : committer.pendingEvents.of(name);
     // A stream reads up to its head, so it need not copy a list that may grow.

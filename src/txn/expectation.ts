@@ -1,7 +1,7 @@
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../log/batch.js';
-import type { Log } from '../log/log.js';
+import type { ReadOnlyLog } from '../log/log.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../log/position.js';
 import type { View } from '../projections/queries/view-types.js';
 import type { ConflictCheck } from '../projections/queries/live/conflict-check.js';
@@ -35,7 +35,7 @@ export type Expectation<S extends Tables = Tables> = number | Position | StreamE
 export type TrackReads = (query: (view: never) => unknown) => ConflictCheck;
 
 export interface ExpectationParts {
-  readonly log: Log;
+  readonly log: ReadOnlyLog;
   readonly committer: Committer;
   readonly metadata: StoreMetadata;
   /** The first position of a stream that was not truncated. */

@@ -1,3 +1,4 @@
+import type { RetainedLog } from '../log/retained-log.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { retainHiddenClass } from '../platform/v8-hidden-classes.js';
 import { toMemoirError } from '../codecs/bytes/value-error.js';
@@ -33,6 +34,7 @@ import type { Limits } from './writes/write-context.js';
 export interface TransactionRunnerParts {
   readonly engine: Engine;
   readonly log: Log;
+  readonly retained: RetainedLog;
   readonly committer: Committer;
   readonly retention: Retention;
   readonly limits: Limits;
@@ -98,11 +100,11 @@ export class TransactionRunner {
 
   constructor(parts: TransactionRunnerParts) {
     this.#parts = parts;
-    const { log, committer, metadata, events: definitions, openStream, streamState, trackReads, changedKeys } = parts;
+    const { committer, metadata, events: definitions, openStream, streamState, trackReads, changedKeys } = parts;
     const rows = rowsOf(parts.engine);
     this.#events = { definitions, metadata, openStream, streamState, rows };
     this.#expectations = {
-      log,
+      log: parts.retained,
       committer,
       metadata,
       changedKeys,

@@ -133,6 +133,7 @@ export class SimulatedDisk implements Disk {
     remove: (path) => this.#remove(path),
     identity: (path) => this.#identity(path),
     exists: (path) => this.exists(path),
+    list: (path) => this.#list(path),
     syncDir: (path) => this.#syncDir(path),
   };
 
@@ -143,6 +144,10 @@ export class SimulatedDisk implements Disk {
 
   async list(path: string): Promise<readonly string[]> {
     await Promise.resolve();
+    return this.#list(path);
+  }
+
+  #list(path: string): readonly string[] {
     this.#call('list', path);
     const within = this.paths.filter((name) => name.startsWith(`${path}/`)).map((name) => name.slice(path.length + 1));
     return [...new Set(within.map((name) => name.split('/')[0]!))];

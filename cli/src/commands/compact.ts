@@ -63,7 +63,8 @@ async function compactFiles(dir: string, keep: number): Promise<void> {
     const consumers = ((await log.positions?.load()) ?? []).filter(({ lineage }) => lineage === log.lineage);
     const needed = consumers.filter(({ status }) => status !== 'invalid').map(({ offset }) => offset + 1);
     await log.compact(Math.min(oldest + 1, log.head - keep + 1, ...needed));
-    await log.shelf.prune(oldest, SNAPSHOTS_KEPT);
+    // Later ones are checkpoints of the batches that are left.
+    await log.shelf.prune(Math.min(oldest, log.floor - 1), SNAPSHOTS_KEPT);
   } finally {
     await log.close();
   }
@@ -84,7 +85,11 @@ async function intactSnapshots({ shelf, head }: ByteLog): Promise<readonly numbe
 async function compactWith(module: string, dir: string, keep: number): Promise<void> {
   const { library, toWrite } = await loadDefinitions(module);
   const log = library.files.fileLog({ dir });
-  const store = await library.memoir.openStore({ ...toWrite, log, keep: { batches: keep } });
+  const opened = await log.open();
+  await opened.close();
+  // `retain` keeps the checkpoints of what is left, but would lift the bound of a folder that has one.
+  const limit = opened.history === 'all' ? { retain: { batches: keep } } : { keep: { batches: keep } };
+  const store = await library.memoir.openStore({ ...toWrite, log, ...limit });
   try {
     await store.saveSnapshot();
   } finally {

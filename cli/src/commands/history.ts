@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 
-import { changesOf, ChangeJson, changeText, keyId } from '../output/changes.js';
+import { ChangeJson, changeText } from '../output/changes.js';
 import { definitionsOption, jsonOption } from '../options/command-options.js';
 import { examples } from '../options/examples.js';
 import { encodePlain } from '../output/json-values.js';
@@ -30,17 +30,14 @@ export function historyCommand(terminal: Terminal): Command {
     )
     .action(async (dir: string, name: string, parts: readonly string[], options: Options) => {
       const source = await Source.open(terminal, dir, options.definitions);
-      const wanted = keyId(parseKey(source.table(name), parts));
+      const table = source.table(name);
+      const tuple = parseKey(table, parts);
+      const key = table.bare ? tuple[0] : tuple;
       const json = new ChangeJson(source.schema);
       const lines = new LineWriter(terminal);
-      let count = 0;
-      for await (const batch of source.batches()) {
-        const change = changesOf(batch).find((one) => one.table === name && keyId(one.key) === wanted);
-        if (change === undefined) continue;
-        count++;
-        const { offset, meta } = batch;
-        const at = new Date(batch.at).toISOString();
-        const { kind, before, after } = change;
+      const history = await source.history(name, key);
+      for (const { offset, at: time, meta, kind, before, after } of history) {
+        const at = new Date(time).toISOString();
         if (options.json === true)
           await lines.line(
             JSON.stringify({
@@ -54,11 +51,15 @@ export function historyCommand(terminal: Terminal): Command {
           );
         else {
           const actor = typeof meta['actor'] === 'string' ? `  ${meta['actor']}` : '';
-          await lines.line(printable(`${offset}  ${at}${actor}  ${changeText(terminal, change)}`));
+          await lines.line(
+            printable(`${offset}  ${at}${actor}  ${changeText(terminal, { table: name, key, kind, before, after })}`),
+          );
         }
       }
       await lines.end();
       const { floor, head } = source.summary;
-      if (count === 0) terminal.warn(`memoir: no batch from ${floor} to ${head} changes ${name} ${parts.join(' ')}`);
+      if (history.length === 0)
+        terminal.warn(`memoir: no batch from ${floor} to ${head} changes ${name} ${parts.join(' ')}`);
+      else if (floor > 1) terminal.warn(`memoir: earlier changes may be missing: ${dir} begins with batch ${floor}`);
     });
 }

@@ -16,7 +16,7 @@ const LOOK_MS = 2000;
 
 interface Options {
   readonly port?: number;
-  readonly keep: number;
+  readonly keep?: number;
   readonly definitions?: string;
 }
 
@@ -25,7 +25,7 @@ export function studioCommand(terminal: Terminal): Command {
     .description('Show a data folder in the browser: tables at any moment, rows with their history, and the log.')
     .argument('<data>', 'the data folder')
     .addOption(countOption('--port <port>', 'the port on 127.0.0.1 (default: a free one)'))
-    .addOption(countOption('--keep <batches>', 'how many of the newest batches to show').default(100_000))
+    .addOption(countOption('--keep <batches>', 'show only this many of the newest batches (default: all)'))
     .addOption(definitionsOption())
     .addHelpText(
       'after',

@@ -49,13 +49,17 @@ async function hasTornTail(dir: string, { files, lost }: LogReport): Promise<boo
   }
 }
 
-function reportText({ files, floor, head, lost, isWhole }: LogReport, isTorn: boolean): string {
+function reportText({ files, indexes = [], floor, head, lost, isWhole }: LogReport, isTorn: boolean): string {
   const width = Math.max(...files.map(({ file }) => file.length));
   const lines = files.map(({ file, kind, entries, fault }) => {
     const what = kind === 'segment' ? `${entries} ${entries === 1 ? 'batch' : 'batches'}` : 'snapshot';
     const damage = isTorn ? 'ends with an unfinished append' : `DAMAGED at byte ${fault?.byte}: ${fault?.message}`;
     return `${file.padEnd(width)}  ${what.padEnd(16)}  ${fault === undefined ? 'ok' : damage}`;
   });
+  for (const { file, fault } of indexes) {
+    const state = fault === undefined ? 'ok' : `${fault}; nothing is lost, and "memoir repair" has it built again`;
+    lines.push(`${file.padEnd(width)}  ${'index'.padEnd(16)}  ${state}`);
+  }
   if (lost !== undefined)
     lines.push(`batches ${lost.from} to ${lost.to} are missing, but a snapshot has the state after`);
   if (isWhole || isTorn) lines.push(`all intact: ${head < floor ? 'no batches' : `batches ${floor} to ${head}`}`);

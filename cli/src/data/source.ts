@@ -1,4 +1,12 @@
-import { messageOf, type Batch, type Events, type FollowingStore, type LogPlan, type Tables } from 'memoir';
+import {
+  messageOf,
+  type Batch,
+  type Events,
+  type FollowingOptions,
+  type FollowingStore,
+  type RowChange,
+  type Tables,
+} from 'memoir';
 import type { FileLogPlan, LogSummary } from 'memoir/log/file';
 
 import { loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
@@ -6,14 +14,12 @@ import { EXIT, Failure } from '../failure.js';
 import { inspectFolder, schemasOf } from './folder.js';
 import { withHistory } from './log-with-history.js';
 import { ReadProgress } from '../output/read-progress.js';
+import { offsetAtTime } from './offset-at-time.js';
 import { parseSchema, type Row, type StoreSchema, type TableSchema } from './schema.js';
 import type { Terminal } from '../output/terminal.js';
 import { timeOf } from '../options/time.js';
 
 export type AnyBatch = Batch<Tables, Events>;
-
-/** Batches that the program may write while the log is being opened, and that must not push out older ones. */
-const SLACK = 10_000;
 
 /** A data folder to read, with the definitions to read it by: those in its files, or the program's. */
 export class Source {
@@ -80,38 +86,56 @@ export class Source {
 
   /** Calls `use` with the rows of a table after a batch; by default, after the newest. */
   async rows<A>(table: string, at: number | undefined, use: (rows: Iterable<Row>) => Promise<A>): Promise<A> {
-    const batches = at === undefined ? 1 : Math.max(1, this.summary.head - at + SLACK);
-    const store = await this.#openStore(this.#log(true), batches);
-    try {
+    return this.#reading(async (store) => {
       const view = (at === undefined ? store.now() : store.asOf(at)) as unknown as TablesOfRows;
       const reader = view[table];
       if (reader === undefined) throw new Failure(EXIT.usage, `the definitions have no table ${table}`);
       return await use(reader.scan());
-    } finally {
-      await store.close();
-    }
+    });
   }
 
-  /** A store that follows the folder, and has the state after each of its newest batches in memory. */
-  async follow(batches: number): Promise<FollowingStore<Tables>> {
-    return this.#openStore(withHistory(this.#log(true), batches), batches);
+  /** All changes of a row, oldest first. */
+  async history(table: string, key: unknown): Promise<readonly RowChange<Row>[]> {
+    return this.#reading((store) => store.history(table, key as never) as readonly RowChange<Row>[]);
+  }
+
+  /**
+   * A store that follows the folder.
+   *
+   * @param batches limits it to this many of the newest batches, whose states it then has in memory
+   */
+  async follow(batches: number | undefined): Promise<FollowingStore<Tables>> {
+    if (batches === undefined) return this.#openStore({ log: this.#log(true) });
+    return this.#openStore({ log: withHistory(this.#log(true), batches), keep: { batches } });
   }
 
   /** The offset that the user means: itself, or that of the last batch until a time. */
   async offsetAt(point: string): Promise<number> {
     if (/^\d+$/.test(point)) return Number(point);
     const time = parseTime(point);
-    let offset = this.summary.floor - 1;
-    for await (const batch of this.batches()) {
-      if (batch.at > time) break;
-      ({ offset } = batch);
+    const log = await this.#log(true).follow();
+    try {
+      return await offsetAtTime(log, time);
+    } finally {
+      await log.close();
     }
-    return offset;
   }
 
-  async #openStore(log: LogPlan, batches: number): Promise<FollowingStore<Tables>> {
+  async #reading<A>(read: (store: FollowingStore<Tables>) => A | Promise<A>): Promise<A> {
+    const store = await this.follow(undefined);
+    try {
+      return await read(store);
+    } finally {
+      await store.close();
+    }
+  }
+
+  async #openStore(options: Pick<FollowingOptions<Tables>, 'log' | 'keep'>): Promise<FollowingStore<Tables>> {
     return this.#library.memoir.openStore({
-      ...{ ...this.#definitions, log, readOnly: true, mode: 'production', keep: { batches } },
+      ...this.#definitions,
+      ...options,
+      readOnly: true,
+      mode: 'production',
       onError: (error: unknown) => this.#terminal.warn(`memoir: ${messageOf(error)}`),
     });
   }

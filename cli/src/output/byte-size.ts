@@ -8,9 +8,10 @@ export function formatBytes(bytes: number): string {
 
 export interface Files {
   readonly files: readonly { readonly bytes: number }[];
+  readonly indexBytes?: number;
 }
 
 /** The size of a log's files. */
-export function sizeOf({ files }: Files): number {
-  return files.reduce((sum, { bytes }) => sum + bytes, 0);
+export function sizeOf({ files, indexBytes = 0 }: Files): number {
+  return files.reduce((sum, { bytes }) => sum + bytes, indexBytes);
 }

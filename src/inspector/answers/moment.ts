@@ -30,7 +30,7 @@ export const schemaAnswer: Answer<'schema'> = async ({ source, title, canUndo, q
 export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
   const { source } = inspected;
   const time = parameters.count('time', undefined);
-  const offset = time === undefined ? offsetAsked(inspected, parameters) : offsetAt(source, time);
+  const offset = time === undefined ? offsetAsked(inspected, parameters) : await offsetAt(source, time);
   const { tables } = source.stats();
   return readAt(source, offset, (moment) => ({
     ...boundsOf(source),
@@ -47,9 +47,9 @@ function schemaId(tables: StoreStats['tables']): string {
 }
 
 /** The offset of the last batch until a time; if that is no longer readable, the oldest state. */
-function offsetAt(source: Source, time: number): number {
+async function offsetAt(source: Source, time: number): Promise<number> {
   try {
-    const moment = source.asOf(new Date(time), { label: 'inspector' });
+    const moment = await source.asOfAsync(new Date(time), { label: 'inspector' });
     moment.close();
     return moment.offset;
   } catch (error) {

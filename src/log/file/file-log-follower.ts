@@ -2,7 +2,11 @@ import { ValueError } from '../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Entry, FollowedLog, ReadableSnapshotStore } from '../byte-log.js';
 import { equalBytes } from '../format/frame.js';
+import type { IndexableLog, IndexedLog, Indexer } from '../indexed-log.js';
 import { contentsId } from './backup/contents-id.js';
+import { FolderIndexes } from './indexes/folder-indexes.js';
+import type { IndexHead } from './indexes/index-head.js';
+import { IndexedSegments } from './indexes/indexed-segments.js';
 import { readShutdownMarker, type ShutdownMarker } from './recovery/shutdown-marker.js';
 import { toMemoirError, damagedError } from './files/file-errors.js';
 import { hasCode, listIfExists, type DiskFile } from './host/disk.js';
@@ -53,11 +57,12 @@ export async function followFileLog(host: Host, dir: string): Promise<FollowedLo
   }
 }
 
-class FileFollower implements FollowedLog {
+class FileFollower implements FollowedLog, IndexableLog {
   readonly #host: Host;
   readonly #dir: string;
   readonly #list: SegmentList;
   readonly shelf: ReadableSnapshotStore;
+  #indexed: IndexedSegments | undefined;
   #lineage = '';
   /** The marker of the last reset that was seen, and the number of resets. */
   #start: ShutdownMarker | undefined;
@@ -99,7 +104,21 @@ class FileFollower implements FollowedLog {
   }
 
   get erasure(): number {
-    return this.#list.newest?.header.erasure ?? 0;
+    return this.#list.erasure;
+  }
+
+  get canIndex(): boolean {
+    return this.#host.disk.blocking !== undefined;
+  }
+
+  schemas(): SegmentList['schemas'] {
+    return this.#list.schemas;
+  }
+
+  index(indexer: Indexer): IndexedLog | undefined {
+    const { blocking: disk } = this.#host.disk;
+    return (this.#indexed ??=
+      disk && new IndexedSegments({ host: this.#host, disk, dir: this.#dir, list: this.#list, indexer }));
   }
 
   look(): Promise<void> {
@@ -154,6 +173,7 @@ class FileFollower implements FollowedLog {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#indexed?.files.close();
     for (const wake of this.#waiting) wake();
     // An iteration that its caller has abandoned still has a file open.
     await Promise.all([...this.#followed].map((entries) => entries.return(undefined)));
@@ -206,7 +226,9 @@ class FileFollower implements FollowedLog {
       const marker = isSettled ? undefined : await readShutdownMarker(this.#host.disk, this.#dir);
       if (marker?.isReset === true) return this.#resetTo(marker);
       if (newest !== undefined && found.length === 0) throw this.#changed(this.#lineage);
-      if (!(await this.#readSegments(found))) {
+      // Only the first poll has much to read.
+      const indexes = newest === undefined ? await FolderIndexes.read(this.#host.disk, this.#dir, names) : undefined;
+      if (!(await this.#readSegments(found, indexes))) {
         if (left === 0) throw new Error('its files change too fast');
         return await this.#poll(left - 1);
       }
@@ -242,7 +264,7 @@ class FileFollower implements FollowedLog {
   }
 
   /** Returns false if a file was removed in the meantime. */
-  async #readSegments(found: Found): Promise<boolean> {
+  async #readSegments(found: Found, indexes: FolderIndexes | undefined): Promise<boolean> {
     const oldest = found[0]?.[0] ?? 0;
     while (this.#list.oldestBefore(oldest) !== undefined) this.#list.removeOldest();
     const { newest } = this.#list;
@@ -254,19 +276,23 @@ class FileFollower implements FollowedLog {
     const from = this.#list.newest?.base ?? 0;
     for (const [i, [base, name]] of found.entries()) {
       if (base < from) continue;
-      if (!(await this.#readSegment(base, name, i === found.length - 1))) return false;
+      if (!(await this.#readSegment(base, name, i === found.length - 1, indexes?.headOf({ base })))) return false;
     }
     return true;
   }
 
   /** Reads new entries of a segment; returns false if it was removed in the meantime. */
-  async #readSegment(base: number, name: string, isNewest: boolean): Promise<boolean> {
+  async #readSegment(base: number, name: string, isNewest: boolean, index?: IndexHead): Promise<boolean> {
     const path = `${this.#dir}/${name}`;
     const file = await openIfExists(this.#host.disk, path);
     if (file === undefined) return false;
     try {
       const size = await file.size();
       const segment = await this.#segmentOf(file, size, base);
+      if (index !== undefined) {
+        segment.skip(index.extent);
+        this.#tail = index.tail;
+      }
       await segment.scan(file, Math.max(size, segment.size), this.#host.digest, async (bytes) => {
         this.#tail = bytes.slice(-TAIL_BYTES);
         await Promise.resolve();

@@ -13,8 +13,10 @@ import type {
   WrittenSchema,
 } from '../byte-log.js';
 import { BODY_BYTES_MAX } from '../format/frame.js';
+import type { DiskSpace, IndexableLog, IndexedLog, Indexer } from '../indexed-log.js';
 import { FolderRewrite } from './erasure/log-rewrite.js';
 import type { FileLogSettings } from './file-log-settings.js';
+import { OldSegments } from './old-segments.js';
 import { commitReset, prepareReset } from './recovery/log-reset.js';
 import type { EntryRef } from './segments/hash-chain.js';
 import { markerSteps, removeShutdownMarker, writeShutdownMarker } from './recovery/shutdown-marker.js';
@@ -30,15 +32,15 @@ import type { Segment } from './segments/segment.js';
 import { FileSnapshotStore } from './snapshots/file-snapshot-store.js';
 import { SegmentWriter, type Group } from './segments/segment-writer.js';
 import { createSteps, ignoringErrors } from './files/atomic-write.js';
-import { removeObsolete } from './files/obsolete-files.js';
 import { BackgroundSync } from './background-sync.js';
 import { filePositionStore } from './files/file-position-store.js';
 
 /** A log in a folder: a sequence of segments, appended to by one writer. */
-export class FileLog implements ByteLog {
+export class FileLog implements ByteLog, IndexableLog {
   readonly caps: LogCaps;
   readonly syncs = new DurationHistogram();
-  readonly history: 'bounded' | 'kept';
+  readonly checkpointBytesMin: number;
+  readonly canIndex: boolean;
   readonly shelf: FileSnapshotStore;
   readonly #settings: FileLogSettings;
   readonly #list: SegmentList;
@@ -61,8 +63,7 @@ export class FileLog implements ByteLog {
   #reportFailure: (error: MemoirError) => void = () => {};
   /** Whether a reset failed midway, so that the files may already be those of the new log. */
   #isResetInDoubt = false;
-  /** Segments removed from the log whose files may still exist, oldest first. */
-  readonly #removed = new Set<string>();
+  readonly #old: OldSegments;
   /** The last append, reset or rewrite, which may be running. Its caller gets its error. */
   #running: Promise<unknown> = Promise.resolve();
   readonly #backgroundSync: BackgroundSync;
@@ -83,6 +84,7 @@ export class FileLog implements ByteLog {
       runSteps(this.#tail!.sync()).catch((cause: unknown) => this.#failAfterAck(cause)),
     );
     const { blocking } = host.disk;
+    this.canIndex = blocking !== undefined;
     if (blocking !== undefined) {
       const access = syncAccessTo(blocking, lock);
       this.appendSync = (bodies, schema) => {
@@ -92,9 +94,8 @@ export class FileLog implements ByteLog {
     }
     lock.onLost = (error) => this.#loseFolder(error);
     this.#lineage = found.lineage;
-    // Versions that wrote format 1 promised to keep everything by default.
-    const oldest = found.segments[0]?.header;
-    this.history = oldest?.format === '1' || oldest?.isKept === true ? 'kept' : 'bounded';
+    this.#old = new OldSegments(settings, this.#list);
+    this.checkpointBytesMin = settings.segmentBytes;
     this.caps = { bodyBytesMax: BODY_BYTES_MAX, durability: policy === 'always' ? 'fsync' : 'os' };
     this.shelf = new FileSnapshotStore(host.disk, dir, () => this.#beforeSave());
   }
@@ -109,6 +110,10 @@ export class FileLog implements ByteLog {
 
   get head(): number {
     return this.#last.offset;
+  }
+
+  get history(): OldSegments['history'] {
+    return this.#old.history;
   }
 
   append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
@@ -142,15 +147,28 @@ export class FileLog implements ByteLog {
   }
 
   async compact(before: number): Promise<void> {
-    const { host, dir } = this.#settings;
     if (this.#isResetInDoubt) throw this.#refused();
-    for (let oldest; (oldest = this.#list.oldestBefore(before)) !== undefined; this.#list.removeOldest())
-      this.#removed.add(oldest.name);
-    try {
-      for (const name of await removeObsolete(host.disk, dir, [...this.#removed])) this.#removed.delete(name);
-    } catch (cause) {
-      throw refusedError(`cannot remove old segments in ${dir}`, cause);
-    }
+    await this.#old.compact(before);
+  }
+
+  schemas(): SegmentList['schemas'] {
+    return this.#list.schemas;
+  }
+
+  index(indexer: Indexer): IndexedLog | undefined {
+    return this.#old.index(indexer, () => runSteps(this.#syncNow()));
+  }
+
+  startIndexing(): void {
+    this.#old.startIndexing();
+  }
+
+  markKept(): Promise<void> {
+    return this.#old.markKept();
+  }
+
+  async diskSpace(): Promise<DiskSpace | undefined> {
+    return await this.#settings.host.disk.space?.(this.#settings.dir);
   }
 
   onFailure(tell: (error: MemoirError) => void): void {
@@ -193,6 +211,7 @@ export class FileLog implements ByteLog {
     tail.advance(group);
     this.#last = tail.segment.last;
     if (this.#settings.policy === 'timed') this.#backgroundSync.schedule();
+    this.#old.onAppend();
   }
 
   async #resetNow({ lineage, offset, snapshot }: LogStart): Promise<void> {
@@ -201,7 +220,7 @@ export class FileLog implements ByteLog {
     const marker = { offset, digest: parseDigest(host.token()), lineage, isReset: true };
     const temporary = await prepareReset(host.disk, dir, marker, snapshot);
     try {
-      await commitReset(host.disk, dir, temporary, marker);
+      await this.#old.reset(offset, () => commitReset(host.disk, dir, temporary, marker));
     } catch (error) {
       this.#isResetInDoubt = true;
       this.#fail('OutcomeUnknown', error);
@@ -209,8 +228,6 @@ export class FileLog implements ByteLog {
     await this.#backgroundSync.stop();
     // The file has been removed, so errors in closing it do not matter.
     await this.#dropTail();
-    this.#list.resetTo(offset);
-    this.#removed.clear();
     this.shelf.reset();
     this.#last = marker;
     this.#lineage = lineage;
@@ -225,8 +242,9 @@ export class FileLog implements ByteLog {
       this.#assertUsable();
       checkBodies([body], this.head);
       await runSteps(this.#closeTail());
-      const entry = { body, schema, lineage, policy, segmentBytes, last: this.#last, obsolete: [...this.#removed] };
-      await this.#list.replace(async () => {
+      const { obsolete, isKept } = this.#old;
+      const entry = { body, schema, lineage, policy, segmentBytes, last: this.#last, obsolete, isKept };
+      await this.#old.erase(async () => {
         const done = await rewrite.commit(entry);
         ({ files } = done);
         return done.segments;
@@ -238,7 +256,6 @@ export class FileLog implements ByteLog {
     this.#last = this.#list.newest!.last;
     this.#hasMarker = true;
     this.#startsSegment = false;
-    this.#removed.clear();
     this.shelf.reset();
     return files!;
   }
@@ -255,7 +272,8 @@ export class FileLog implements ByteLog {
     const { policy, segmentBytes } = this.#settings;
     const { newest } = this.#list;
     const isFull = this.#startsSegment || (newest?.size ?? 0) >= segmentBytes;
-    return nextSegment(newest, isFull, { lineage: this.lineage, policy, schema, last: this.#last });
+    const { isKept } = this.#old;
+    return nextSegment(newest, isFull, { lineage: this.lineage, policy, schema, last: this.#last, isKept });
   }
 
   /** Opens a segment for appends, and creates it if it is new. */
@@ -360,6 +378,7 @@ export class FileLog implements ByteLog {
     const { host, dir } = this.#settings;
     await Promise.allSettled([this.#running]);
     try {
+      await this.#old.close(this.#failure === undefined);
       if (this.#failure === undefined) await runSteps(this.#syncNow());
       await this.#backgroundSync.stop();
       if (this.#tail !== undefined) await runSteps(this.#tail.close());

@@ -5,8 +5,10 @@ import { ValueError } from '../../codecs/bytes/value-error.js';
 import { SNAPSHOT_FORMAT } from '../format/snapshot-layout.js';
 import { readIfExists, readRange } from './files/atomic-write.js';
 import { unreadableError } from './files/file-errors.js';
+import { indexesIn } from './files/file-names.js';
 import type { DiskFile } from './host/disk.js';
 import type { Host, Owner } from './host/host.js';
+import { FolderIndexes } from './indexes/folder-indexes.js';
 import { decodeLockRecord } from './lock/lock-record.js';
 import { isOwnerAlive } from './lock/previous-owner.js';
 import { lockNumbers, lockPath } from './lock/writer-lock.js';
@@ -29,6 +31,8 @@ export interface LogSummary {
   readonly writer?: LogWriter;
   /** Segments, then snapshots, oldest first. */
   readonly files: readonly FileSummary[];
+  /** The size of the index files, if there are any. */
+  readonly indexBytes?: number;
 }
 
 /** The process in the lock of a folder. */
@@ -72,12 +76,15 @@ export async function summarizeLog(host: Host, dir: string): Promise<LogSummary>
   // The marker says where a closed log ends. If the newest segment cannot be read, `files` says why.
   const end =
     marker === undefined && newest !== undefined
-      ? await endOf(host, `${dir}/${newest[1]}`).catch(() => undefined)
+      ? await endOf(host, `${dir}/${newest[1]}`, await FolderIndexes.read(host.disk, dir, names)).catch(() => undefined)
       : undefined;
   const last = files[segments.length - 1];
   if (last !== undefined && end?.bytes !== undefined) files[segments.length - 1] = { ...last, bytes: end.bytes };
   const head = marker?.offset ?? end?.head ?? (newest?.[0] ?? 1) - 1;
   const writer = await readWriter(host, dir);
+  let indexBytes = 0;
+  for (const [, name] of indexesIn(names))
+    indexBytes += (await host.disk.identity?.(`${dir}/${name}`).catch(() => undefined))?.bytes ?? 0;
   return {
     dir,
     lineage: marker?.lineage ?? end?.lineage ?? '',
@@ -86,6 +93,7 @@ export async function summarizeLog(host: Host, dir: string): Promise<LogSummary>
     isClean: marker !== undefined,
     ...(writer && { writer }),
     files,
+    ...(indexBytes > 0 && { indexBytes }),
   };
 }
 
@@ -126,11 +134,13 @@ async function readFileHead(file: DiskFile, size: number): Promise<ContainerHead
 }
 
 /** How a segment ends. @throws (rejects) if its header cannot be read */
-async function endOf(host: Host, path: string) {
+async function endOf(host: Host, path: string, indexes: FolderIndexes) {
   const file = await host.disk.open(path, 'read');
   try {
     const size = await file.size();
     const segment = new Segment(await readSegmentHeader(file, size));
+    const indexed = indexes.headOf(segment);
+    if (indexed !== undefined) segment.skip(indexed.extent);
     // The end may hold part of an append; `verify` tells whether it is damage.
     const isValid = await scanToEnd(file, segment, host.digest).then(
       () => true,

@@ -62,8 +62,7 @@ export function writeFrame(to: ByteWriter, body: Uint8Array, previous: Uint8Arra
 
 /** Reads the frame at a position. @throws a `ValueError` `Damaged` if it is incomplete or its checksum is wrong */
 export function readFrame(bytes: Uint8Array, at: number, end: number): Frame {
-  const length = lengthAt(bytes, at, end);
-  if (length === undefined) throw new ValueError('Damaged', 'has an incomplete entry or an invalid length');
+  const length = frameLength(bytes, at, end);
   if (crc32c(bytes, at, at + length - CRC_BYTES) !== uint32At(bytes, at + length - CRC_BYTES))
     throw new ValueError('Damaged', 'has an entry with a wrong checksum');
   const previousAt = at + length - DIGEST_BYTES - CRC_BYTES;
@@ -73,6 +72,13 @@ export function readFrame(bytes: Uint8Array, at: number, end: number): Frame {
   const body = bytes.subarray(at + LENGTH_BYTES, sealAt);
   const frame = { at, end: at + length, offset: offsetOfBody(body), body, previous };
   return (flags & IS_DIGEST) === 0 ? frame : { ...frame, digest: bytes.subarray(sealAt, previousAt) };
+}
+
+/** The length of the frame at a position, unverified. @throws a `ValueError` `Damaged` if it cannot be right */
+export function frameLength(bytes: Uint8Array, at: number, end: number): number {
+  const length = lengthAt(bytes, at, end);
+  if (length === undefined) throw new ValueError('Damaged', 'has an incomplete entry or an invalid length');
+  return length;
 }
 
 /** Reads the offset at the start of an entry's body. @throws a `ValueError` `Damaged` */

@@ -2,9 +2,11 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { TypeOf } from '../../codecs/values/codec.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { ArchivedStream, ScannedStream } from '../archive.js';
 import type { AnyBatch, AnyEvent, Meta } from '../batch.js';
-import type { MemoryLog } from '../memory/memory-log.js';
+import type { EventLocation } from '../memory/stream-index.js';
 import { lineageChangedError } from '../position.js';
+import type { RetainedLog } from '../retained-log.js';
 import { oldestNeeded, spanOf, type Span } from './stream-span.js';
 
 /** An event of a stream, with the metadata of its batch. */
@@ -45,7 +47,7 @@ export interface EventStream<E extends Events = NoEvents> {
   /** The oldest readable position; `head + 1` if there is none. It increases as retention removes batches. */
   readonly floor: number;
   /**
-   * The events, in the order of their positions. Each iteration reads them lazily from the log.
+   * The events, in the order of their positions. Each iteration reads them lazily from the log, in memory or in files.
    *
    * @throws `OffsetCompacted` if events in the range have been removed, `LineageChanged` if the store was restored to
    *   other content in the meantime, `RangeInvalid`
@@ -57,7 +59,7 @@ export interface EventStream<E extends Events = NoEvents> {
 export type AnyStreamEvent = StreamedEvent<string, AnyEvent['data']>;
 
 export interface StreamSource {
-  readonly log: MemoryLog;
+  readonly log: RetainedLog;
   readonly name: string;
   readonly head: number;
   /** The newest events, which are not in the log yet, in order. */
@@ -66,13 +68,30 @@ export interface StreamSource {
   readonly scrubbed?: (batch: AnyBatch) => AnyBatch;
 }
 
+/** How a stream gets its old events from a log that cannot be read synchronously. */
+export interface StreamScan {
+  /** What `Archive.scanStream` has found. */
+  readonly found: ScannedStream | undefined;
+  /** Called if events are needed that it does not have; may throw. */
+  readonly onMissing?: () => void;
+}
+
+/** An event in the log, with its batch if that was read to find it, or one that is not in the log yet. */
+type Location =
+  | (EventLocation & { readonly batch?: AnyBatch })
+  | { readonly position: number; readonly event: AnyStreamEvent };
+
 export class LoggedStream {
   readonly name: string;
   readonly head: number;
-  readonly #log: MemoryLog;
+  readonly #log: RetainedLog;
   readonly #tail: readonly AnyStreamEvent[];
   readonly #lineage: string;
   readonly #scrubbed: (batch: AnyBatch) => AnyBatch;
+  /** The events whose batches are not in memory, if the log has an index. */
+  #indexed: ArchivedStream | undefined;
+  /** If it has none. */
+  #scan: StreamScan | undefined;
 
   constructor({ log, name, head, tail, scrubbed = (batch) => batch }: StreamSource) {
     this.#scrubbed = scrubbed;
@@ -83,11 +102,38 @@ export class LoggedStream {
     this.#lineage = log.lineage;
   }
 
+  /** Gives a stream the result of a scan. It is static, since users get these objects. */
+  static useScan(stream: LoggedStream, scan: StreamScan): void {
+    stream.#scan = scan;
+  }
+
   get floor(): number {
     // The log is complete, so no event has been removed.
     if (this.#log.floor === 1) return 1;
-    const first = this.#log.streams.atOrAfter(this.name, 1)?.position ?? this.#tail[0]?.position;
+    const first = this.#firstInMemory;
+    const archived = first > 1 ? this.#archived() : undefined;
+    if (archived !== undefined && this.#log.retainedFrom === 1) return 1;
+    return archived?.firstPosition(first - 1) ?? first;
+  }
+
+  /** `head + 1` if no event is. */
+  get #firstInMemory(): number {
+    const first = this.#log.memory.streams.atOrAfter(this.name, 1)?.position ?? this.#tail[0]?.position;
     return Math.min(first ?? Infinity, this.head + 1);
+  }
+
+  /** The events before those in memory; undefined if there are none, or if they cannot be read. */
+  #archived(): ArchivedStream | undefined {
+    const { archive, memory, retainedFrom } = this.#log;
+    if (archive === undefined || retainedFrom === memory.floor) return undefined;
+    if (archive.isSync) return (this.#indexed ??= archive.stream(this.name));
+    const { found, onMissing } = this.#scan ?? {};
+    // Later batches can have left the memory since, but this stream may have no events in them.
+    const isComplete =
+      found?.version === archive.version &&
+      (found.to >= memory.floor - 1 || found.atOrAfter(this.#firstInMemory - 1, Infinity) !== undefined);
+    if (!isComplete) onMissing?.();
+    return isComplete ? found : undefined;
   }
 
   read(range: StreamRange = {}): Iterable<AnyStreamEvent> {
@@ -97,15 +143,24 @@ export class LoggedStream {
   }
 
   #assertAvailable(position: number): void {
-    const { head, floor, name } = this;
-    if (this.#log.lineage !== this.#lineage) throw lineageChangedError(this.#log, this.#lineage);
-    if (position >= floor || position > head) return;
-    throw new MemoirError(
-      'OffsetCompacted',
-      `event ${position} of the stream ${show(name)} has been removed; the oldest readable one is ${floor}. ` +
-        'Start there, or raise `keep`',
-      { stream: name, requested: position, floor, head },
-    );
+    const { head, name } = this;
+    const log = this.#log;
+    if (log.lineage !== this.#lineage) throw lineageChangedError(log, this.#lineage);
+    if (log.floor === 1 || position >= this.#firstInMemory) return;
+    const archived = this.#archived();
+    if (archived !== undefined && (log.retainedFrom === 1 || archived.atOrBefore(position) !== undefined)) return;
+    const { floor } = this;
+    const fields = { stream: name, requested: position, floor, head };
+    const event = `event ${position} of the stream ${show(name)}`;
+    if (archived === undefined && log.retainedFrom < log.floor) {
+      const advice = 'this log cannot be read synchronously. Use `transactAsync` or `streamAsync`';
+      throw new MemoirError('OffsetCompacted', `${event} is not in memory, and ${advice}`, {
+        ...fields,
+        reason: 'AsyncReadNeeded',
+      });
+    }
+    const advice = `the oldest readable one is ${floor}. Start there, or raise \`keep\` or \`retain\``;
+    throw new MemoirError('OffsetCompacted', `${event} has been removed; ${advice}`, fields);
   }
 
   *#events({ from, to, reverse, limit }: Span): Generator<AnyStreamEvent, void, undefined> {
@@ -119,7 +174,7 @@ export class LoggedStream {
       next = reverse ? location.position - 1 : location.position + 1;
       if ('event' in location) yield cloneData(location.event);
       else {
-        if (batch?.offset !== location.offset) batch = this.#scrubbed(this.#log.at(location.offset));
+        if (batch?.offset !== location.offset) batch = this.#scrubbed(location.batch ?? this.#log.at(location.offset));
         const event = batch.events[location.indexInBatch]!;
         if (event.stream !== undefined) yield streamEvent(batch, event);
       }
@@ -127,10 +182,14 @@ export class LoggedStream {
   }
 
   /** The location of the nearest event from a position on. */
-  #locate(position: number, reverse: boolean) {
+  #locate(position: number, reverse: boolean): Location | undefined {
+    const inMemory = this.#firstInMemory;
+    const archived = position < inMemory ? this.#archived() : undefined;
+    const old = reverse ? archived?.atOrBefore(position) : archived?.atOrAfter(position, inMemory - 1);
+    if (old !== undefined) return old;
     const first = this.#tail[0]?.position ?? this.head + 1;
     if (position < first) {
-      const { streams } = this.#log;
+      const { streams } = this.#log.memory;
       const logged = reverse ? streams.atOrBefore(this.name, position) : streams.atOrAfter(this.name, position);
       if (reverse || (logged !== undefined && logged.position < first)) return logged;
     }

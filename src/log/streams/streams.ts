@@ -149,6 +149,10 @@ export class Streams {
     await this.#waiters.wait(offset, signal);
   }
 
+  get isOpen(): boolean {
+    return this.#open;
+  }
+
   /** Refuses new streams; existing ones continue. */
   stop(): void {
     this.#open = false;

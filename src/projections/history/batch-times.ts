@@ -52,13 +52,13 @@ export class BatchTimes {
     return this.#corrected.get(this.#log.head) ?? this.#log.lastAt;
   }
 
-  /** The newest batch that was made at a time or before. */
-  offsetAt(time: number): number {
+  /** The newest batch that was made at a time or before, if that does not follow from the dates. */
+  correctedOffsetAt(time: number): number | undefined {
     let found: number | undefined;
     for (const [offset, made] of this.#corrected) if (made <= time) found = offset;
     // Without a correction, or once the present has reached the wrong date, the dates are right.
     const isDated = found === undefined || this.#log.at(found).at <= time;
-    return isDated ? this.#log.offsetAt(time) : found!;
+    return isDated ? undefined : found;
   }
 
   /** The first batch from an offset on that was made at a time or after; the head plus 1 if there is none. */

@@ -1,6 +1,7 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { migratingReaders } from '../../codecs/evolution/schema-readers.js';
+import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { decodeSnapshot, readSnapshotHeader, type SnapshotSink } from '../../log/format/snapshot-decoder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
@@ -27,7 +28,7 @@ export interface CheckpointParts {
 /** Length of a time slice, in ms. */
 const SLICE_MS = 2;
 
-/** The encoded state at an offset. */
+/** The encoded state at an offset. Bytes that have left the process must have been verified. */
 export class Checkpoint {
   constructor(
     readonly offset: number,
@@ -37,8 +38,7 @@ export class Checkpoint {
 
   /** Passes the rows to `sink`, converted to the current tables, one per step. */
   decode(today: CurrentSchema, sink: SnapshotSink): Generator<undefined> {
-    // The bytes have not left the process, so they are not verified.
-    const file = readSnapshotHeader(this.bytes, [this.codec]);
+    const file = readSnapshotHeader(this.bytes, [this.codec, json]);
     return decodeSnapshot(file, migratingReaders(file.codec, file.schema, today, 'a checkpoint'), sink);
   }
 }

@@ -1,4 +1,6 @@
-import type { Log } from '../../log/log.js';
+import type { BatchReader } from '../../log/archive.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { Steps } from '../../platform/steps.js';
 import type { TableIndex } from '../indexes/table-index.js';
 import type { PinnedState } from '../queries/view.js';
 import type { Engine } from '../tables/engine.js';
@@ -63,17 +65,17 @@ export class ReplayedRange {
   }
 
   /** If a batch fails, the range keeps the states before it. */
-  extendTo(offset: number, log: Log): void {
+  *extendTo(offset: number, batches: BatchReader): Steps<void> {
     while (!this.has(offset)) {
-      this.#step(log);
+      this.#step(yield* batches.at(this.#nextBatch));
       this.#versions.push(this.engine.version);
     }
   }
 
   /** Moves the start of a range that has one state to an offset ahead, without keeping the states between. */
-  skipTo(offset: number, log: Log): void {
+  *skipTo(offset: number, batches: BatchReader): Steps<void> {
     for (let steps = 1; this.#start !== offset; steps++) {
-      this.#step(log);
+      this.#step(yield* batches.at(this.#nextBatch));
       this.#start += this.#isForward ? 1 : -1;
       if (steps % BATCHES_PER_TRIM === 0) this.engine.trim(this.engine.version, Infinity);
     }
@@ -86,11 +88,15 @@ export class ReplayedRange {
     return this.#isForward ? this.#start + steps : this.#start - steps;
   }
 
-  #step(log: Log): void {
+  get #nextBatch(): number {
+    return this.#isForward ? this.#end + 1 : this.#end;
+  }
+
+  #step(batch: AnyBatch): void {
     const { engine } = this;
     try {
-      if (this.#isForward) applyBatch(engine, log.at(this.#end + 1));
-      else revertBatch(engine, log.at(this.#end));
+      if (this.#isForward) applyBatch(engine, batch);
+      else revertBatch(engine, batch);
     } catch (error) {
       engine.rollback(0);
       engine.endTransaction();

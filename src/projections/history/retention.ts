@@ -4,7 +4,7 @@ import type { Log } from '../../log/log.js';
 import type { PinnedState } from '../queries/view.js';
 import type { Engine } from '../tables/engine.js';
 import { BatchTimes, type BatchClocks } from './batch-times.js';
-import { Pins, type Holder, type PinStats } from './pins.js';
+import { Pins, type Holder, type Pin, type PinStats } from './pins.js';
 import { VersionByOffset } from './version-by-offset.js';
 
 /**
@@ -69,6 +69,10 @@ export class Retention {
   #nextCheckpoint = 0;
   /** The oldest batch that `keep` retains. */
   #oldestRetained: number;
+  /** `compact` has released the batches before this one, also those outside the memory. */
+  compactedBefore = 0;
+  /** True if the stored log has all batches and can be read synchronously: followers then keep none in memory. */
+  isLogComplete = false;
   /** Called when history remains to be removed. */
   onMaintenanceNeeded: () => void = () => undefined;
   /** Called before history is removed, so that pins with a limit of their own can be released. */
@@ -146,7 +150,7 @@ export class Retention {
     this.times.reset();
     this.#start = head;
     this.#oldestInMemory = head;
-    this.#erasedBefore = 0;
+    this.#erasedBefore = this.compactedBefore = 0;
     this.#nextCheckpoint = this.#checkpointAfter(head);
     this.#oldestRetained = floor;
   }
@@ -216,7 +220,8 @@ export class Retention {
 
   /** Lets `trim` remove the batches before an offset, even if `keep` retains them. */
   releaseBefore(offset: number): void {
-    this.#oldestRetained = Math.max(this.#oldestRetained, Math.min(offset, this.#log.head + 1));
+    this.compactedBefore = Math.max(this.compactedBefore, Math.min(offset, this.#log.head + 1));
+    this.#oldestRetained = Math.max(this.#oldestRetained, this.compactedBefore);
   }
 
   /** Whether views and followers keep so much that writes are refused. */
@@ -228,7 +233,7 @@ export class Retention {
   checkPinLimit(): void {
     if (!this.isFull) return;
     const { pinnedBytes } = this;
-    const { kind, label, offset } = this.#pins.oldest!;
+    const { kind, label, offset } = this.#oldestPin!;
     throw new MemoirError(
       'HistoryFull',
       `${pinnedBytes} bytes of history are pinned, and pinnedBytesMax is ${this.#pinnedBytesMax}. Close the ${kind} ` +
@@ -244,7 +249,12 @@ export class Retention {
 
   /** The approximate size of the batches that are kept only for views and followers. */
   get pinnedBytes(): number {
-    return this.pinnedBytesFrom(this.#pins.oldest?.offset ?? Infinity);
+    return this.pinnedBytesFrom(this.#oldestPin?.offset ?? Infinity);
+  }
+
+  /** The oldest view or follower that keeps history in memory. */
+  get #oldestPin(): Pin | undefined {
+    return this.isLogComplete ? this.#pins.oldestView : this.#pins.oldest;
   }
 
   /** The approximate size of the batches that are kept only for readers as old as one at this offset. */
@@ -301,7 +311,7 @@ export class Retention {
   /** The oldest batch that is retained, that a follower has yet to read, or that a transaction still needs. */
   get #oldestNeededBatch(): number {
     const next = Math.min(
-      this.#pins.oldestFollower?.offset ?? Infinity,
+      (this.isLogComplete ? undefined : this.#pins.oldestFollower?.offset) ?? Infinity,
       this.#transactions.oldestView?.offset ?? Infinity,
     );
     return Math.min(this.#oldestRetained, next + 1);

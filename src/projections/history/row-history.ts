@@ -1,8 +1,12 @@
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { compareParts, type Key } from '../../codecs/keys/key.js';
+import { compareKeys, type Key } from '../../codecs/keys/key.js';
+import type { OffsetRange } from '../../log/archive.js';
 import { kindOf, type AnyBatch, type ChangeKind, type Meta } from '../../log/batch.js';
 import type { Log } from '../../log/log.js';
+import type { RetainedLog } from '../../log/retained-log.js';
+import type { Pacer } from '../../platform/pacer.js';
+import type { Steps } from '../../platform/steps.js';
 import type { Retention } from './retention.js';
 import type { TableState } from '../tables/table-state.js';
 
@@ -17,21 +21,40 @@ export interface AnyRowChange {
   readonly after: Row | undefined;
 }
 
-/** All changes of a row in the retained batches, oldest first. */
-export function historyOf(table: TableState, key: Key, log: Log, retention: Retention): readonly AnyRowChange[] {
-  const inMemory = Math.max(retention.oldestInMemory, retention.oldestState);
-  return [...changesInLog(table, key, log, inMemory), ...changesInRows(table, key, log, retention, inMemory)];
+export interface RowHistoryParts {
+  readonly retained: RetainedLog;
+  readonly retention: Retention;
 }
 
-/** Finds the changes up to an offset by reading all batches. */
-function* changesInLog(table: TableState, key: Key, log: Log, to: number): Generator<AnyRowChange> {
-  for (const batch of log.read(log.floor, to)) {
-    for (const change of batch.changes) {
-      if (change.table !== table.name) continue;
-      const own = table.toPrimaryKey(change.key);
-      if (key.every((part, i) => compareParts(part, own[i]!) === 0)) yield changeOf(batch, change.before, change.after);
-    }
+/** The changes of a row in the batches between two offsets, which must be readable, oldest first. */
+export function* historyOf(
+  { retained, retention }: RowHistoryParts,
+  { table, key }: { readonly table: TableState; readonly key: Key },
+  { from, to }: OffsetRange,
+  pacer: Pacer,
+): Steps<AnyRowChange[]> {
+  // First, since the versions of the row can leave the memory during a pause.
+  const inMemory = Math.max(retention.oldestInMemory, retention.oldestState);
+  const newer = changesInRows(table, key, retained.memory, retention, Math.max(inMemory, from - 1));
+  const range = { from, to: Math.min(to, inMemory) };
+  const indexed =
+    from <= range.to && retained.archive
+      ? yield* retained.archive.offsetsOfRow(table.name, key, range, pacer)
+      : undefined;
+  const batches = retained.reader(pacer);
+  const older: AnyRowChange[] = [];
+  for (const offset of indexed ?? offsetsIn(range)) {
+    const batch = yield* batches.at(offset);
+    const change = batch.changes.find(
+      (one) => one.table === table.name && compareKeys(table.toPrimaryKey(one.key), key) === 0,
+    );
+    if (change !== undefined) older.push(changeOf(batch, change.before, change.after));
   }
+  return older.concat(newer.filter(({ offset }) => offset <= to));
+}
+
+function* offsetsIn({ from, to }: OffsetRange): Generator<number> {
+  for (let offset = from; offset <= to; offset++) yield offset;
 }
 
 /** Finds the changes after an offset by the versions of the row. */

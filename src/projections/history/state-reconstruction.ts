@@ -1,32 +1,29 @@
-import type { TableDefinition } from '../../codecs/definitions/table.js';
-import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { MemoirError } from '../../platform/errors.js';
+import { SYNC, type Pacer } from '../../platform/pacer.js';
+import { runStepsNow, type Steps } from '../../platform/steps.js';
 import type { TableIndex } from '../indexes/table-index.js';
 import type { PinnedState } from '../queries/view.js';
-import { copyRows, LoadedState } from '../snapshots/snapshot-loader.js';
 import { Engine } from '../tables/engine.js';
 import { Checkpoints, type CheckpointParts } from './checkpoints.js';
 import { ReplayedRange } from './replayed-range.js';
 import type { HistorySettings } from './retention.js';
+import { stateSources, type StateSource, type StateSourceParts } from './state-sources.js';
 
-export interface StateReconstructionParts extends CheckpointParts {
+export interface StateReconstructionParts extends CheckpointParts, StateSourceParts {
   readonly feed: Feed;
   readonly history: HistorySettings;
-  /** The schema to which the rows of checkpoints are converted. */
-  readonly schema: (definitions: ReadonlyMap<string, TableDefinition>) => CurrentSchema;
-  readonly development: boolean;
 }
 
 /** Each cached range is a copy of the tables, with the row versions of up to `checkpointEvery` batches. */
 const RANGES_MAX = 2;
 
-/** A state from which others can be reached by replaying batches. */
-interface Source {
-  readonly offset: number;
-  /** Writes the rows of the state into an empty engine. */
-  readonly load: (engine: Engine) => void;
-}
+/** After this many snapshots that cannot be loaded, a state is rebuilt without one. */
+const FAILED_SNAPSHOTS_MAX = 4;
+
+/** Errors that end a rebuild, whatever state it has started from. */
+const FINAL: readonly unknown[] = ['WaitAborted', 'LineageChanged', 'NestedTransaction', 'Defect'];
 
 /**
  * Rebuilds past states whose row versions are not in the store's engine: loads the nearest available state into another
@@ -39,6 +36,8 @@ export class StateReconstruction implements Listener {
   /** The most recently used one comes first. */
   #ranges: readonly ReplayedRange[] = [];
   #isBusy = false;
+  /** Increases when states that were rebuilt before must no longer be shown. */
+  generation = 0;
   /** Unsubscribes from the feed. Set while there are cached ranges. */
   #unsubscribe: (() => void) | undefined;
 
@@ -55,21 +54,21 @@ export class StateReconstruction implements Listener {
 
   /** The state at an offset; the log must have the next batch. It shares no tables with the store: release nothing. */
   stateAt(offset: number): PinnedState {
-    return this.#withoutCallbacks(() => {
-      const range = this.#rangeWith(offset);
-      this.#ranges = [range, ...this.#ranges.filter((other) => other !== range)].slice(0, RANGES_MAX);
-      this.#unsubscribe ??= this.#parts.feed.add(this);
-      return range.stateAt(offset);
-    });
+    return runStepsNow(this.rebuild(offset, SYNC));
+  }
+
+  /** The same, with pauses if the pacer allows them. */
+  *rebuild(offset: number, pacer: Pacer): Steps<PinnedState> {
+    const range = yield* this.#withoutCallbacks(this.#rangeWith(offset, pacer), pacer);
+    this.#ranges = [range, ...this.#ranges.filter((other) => other !== range)].slice(0, RANGES_MAX);
+    this.#unsubscribe ??= this.#parts.feed.add(this);
+    return range.stateAt(offset);
   }
 
   /** A range with only the state at an offset, which `skipTo` moves in one direction. It belongs to the caller. */
-  movableState(offset: number, isForward: boolean): ReplayedRange {
-    return this.#withoutCallbacks(() => {
-      const range = this.#newRange(offset, this.#indexesAt(offset));
-      range.skipTo(offset, this.#parts.log);
-      return new ReplayedRange(range.engine, range.indexes, offset, isForward ? Infinity : -Infinity);
-    });
+  *movableState(offset: number, isForward: boolean, pacer: Pacer): Steps<ReplayedRange> {
+    const { engine, indexes } = yield* this.#withoutCallbacks(this.#newRange(offset, 0, pacer), pacer);
+    return new ReplayedRange(engine, indexes, offset, isForward ? Infinity : -Infinity);
   }
 
   /** True if a range has the tables and indexes that a view at an offset can read. */
@@ -77,12 +76,16 @@ export class StateReconstruction implements Listener {
     return isSame(indexes, this.#indexesAt(offset));
   }
 
-  /** Runs work that calls the callbacks of table definitions, which must not start such work themselves. */
-  #withoutCallbacks<A>(work: () => A): A {
+  /**
+   * Runs work that calls the callbacks of table definitions, which must not start such work themselves. Work that
+   * pauses has its range to itself, so nothing can disturb it.
+   */
+  *#withoutCallbacks<A>(work: Steps<A>, { isSync }: Pacer): Steps<A> {
+    if (!isSync) return yield* work;
     if (this.#isBusy) throw new MemoirError('NestedTransaction', 'a table callback used asOf; it may only use its row');
     this.#isBusy = true;
     try {
-      return work();
+      return yield* work;
     } finally {
       this.#isBusy = false;
     }
@@ -90,8 +93,10 @@ export class StateReconstruction implements Listener {
 
   /** Call when values were erased from batches: the rebuilt states may have them. */
   forget(): void {
+    this.generation++;
     this.#keep([]);
     this.checkpoints.reset();
+    this.#parts.retained.archive?.forget();
   }
 
   check(): void {
@@ -104,8 +109,7 @@ export class StateReconstruction implements Listener {
 
   trim(): void {
     this.checkpoints.trim();
-    const { oldestState } = this.#parts.retention;
-    this.#keep(this.#ranges.filter(({ newest }) => newest >= oldestState));
+    this.#keep(this.#ranges.filter(({ newest }) => newest >= this.#parts.retained.retainedFrom - 1));
   }
 
   reset(): void {
@@ -123,67 +127,68 @@ export class StateReconstruction implements Listener {
     this.#unsubscribe = undefined;
   }
 
-  #rangeWith(offset: number): ReplayedRange {
-    const { log, retention } = this.#parts;
-    const indexes = this.#indexesAt(offset);
-    const ranges = this.#ranges.filter((range) => isSame(range.indexes, indexes));
+  *#rangeWith(offset: number, pacer: Pacer): Steps<ReplayedRange> {
+    const { retained, retention } = this.#parts;
+    const { checkpointEvery } = retention;
+    if (retained.archive !== undefined) yield* retained.archive.inspectState(offset, pacer);
+    const ranges = this.#ranges.filter((range) => this.canShow(offset, range));
+    const cached = ranges.find((one) => one.has(offset));
+    if (cached !== undefined) return cached;
     // A range can be extended only if the log still has the batch after it.
-    const canExtend = (range: ReplayedRange): boolean =>
-      range.newest >= retention.oldestState && range.canReach(offset, retention.checkpointEvery);
-    const range = ranges.find((one) => one.has(offset)) ?? ranges.find(canExtend) ?? this.#newRange(offset, indexes);
-    range.extendTo(offset, log);
-    return range;
+    const near = ranges.find(
+      (one) => one.newest >= retained.floorFor(pacer) - 1 && one.canReach(offset, checkpointEvery),
+    );
+    if (near === undefined) return yield* this.#newRange(offset, checkpointEvery, pacer);
+    // No other reader may extend it meanwhile.
+    this.#ranges = this.#ranges.filter((other) => other !== near);
+    yield* near.extendTo(offset, retained.reader(pacer));
+    return near;
   }
 
-  /** A range that can be extended to an offset. */
-  #newRange(offset: number, indexes: readonly TableIndex[]): ReplayedRange {
-    const { engine: current, log, retention } = this.#parts;
-    const { checkpointEvery } = retention;
-    const source = this.#nearestSource(offset, indexes);
+  /**
+   * A range that ends at an offset. If the nearest state is of no use, or the batches from there cannot be read, it
+   * tries others.
+   *
+   * @param length the most states that it keeps before the one at the offset
+   */
+  *#newRange(offset: number, length: number, pacer: Pacer): Steps<ReplayedRange> {
+    const cached = { ranges: this.#ranges, checkpoints: this.checkpoints.all };
+    const indexes = this.#indexesAt(offset);
+    const failures: unknown[] = [];
+    const blockedSides = new Set<number>();
+    for (const source of yield* stateSources(this.#parts, cached, offset, pacer)) {
+      const { offset: start, isStored = false } = source;
+      const side = Math.sign(start - offset);
+      if (blockedSides.has(side) || (isStored && failures.length >= FAILED_SNAPSHOTS_MAX)) continue;
+      // Rows from before an index was added may not fit it; they were gone when it was added.
+      if (side < 0 && this.#indexesAt(start).length < indexes.length) continue;
+      let range: ReplayedRange | undefined;
+      try {
+        range = new ReplayedRange(yield* this.#load(source, offset), indexes, start, offset);
+        const batches = this.#parts.retained.reader(pacer);
+        if (Math.abs(start - offset) > length) yield* range.skipTo(offset + side * length, batches);
+        yield* range.extendTo(offset, batches);
+        return range;
+      } catch (thrown) {
+        const error = toMemoirError(thrown, `the checkpoint at offset ${start}`);
+        if (!(error instanceof MemoirError) || FINAL.includes(error.code)) throw thrown;
+        // The error of a batch tells more than that of a snapshot.
+        failures.splice(range === undefined ? failures.length : blockedSides.size, 0, error);
+        if (range !== undefined) blockedSides.add(side);
+      }
+    }
+    throw failures[0];
+  }
+
+  /** An engine with the rows of a source, and the indexes that a view at an offset can read. */
+  *#load(source: StateSource, offset: number): Steps<Engine> {
+    const { engine: current } = this.#parts;
     const engine = new Engine(current.definitionsAt(offset), current.filterRows);
     for (const [name, { registry }] of engine.tables) registry.delegateTo(current.tables.get(name)!.registry, offset);
     // An index may have become unique after this offset, so rows that share a key are allowed.
     engine.trackDuplicates();
-    source.load(engine);
-    const range = new ReplayedRange(engine, indexes, source.offset, offset);
-    // If the source is far away, the range keeps only the states near the offset.
-    if (offset < source.offset - checkpointEvery) range.skipTo(offset + checkpointEvery, log);
-    if (offset > source.offset + checkpointEvery) range.skipTo(offset - checkpointEvery, log);
-    return range;
-  }
-
-  #nearestSource(offset: number, indexes: readonly TableIndex[]): Source {
-    let nearest: Source | undefined;
-    let least = Infinity;
-    for (const source of this.#sources(offset)) {
-      // Rows from before an index was added may not fit it; they were gone when it was added.
-      if (source.offset < offset && this.#indexesAt(source.offset).length < indexes.length) continue;
-      const distance = Math.abs(source.offset - offset);
-      if (distance < least) [nearest, least] = [source, distance];
-    }
-    return nearest!;
-  }
-
-  /** The available states, those that load fastest first. */
-  *#sources(offset: number): Generator<Source> {
-    const { engine, log, retention, schema, development } = this.#parts;
-    const { oldestState, oldestInMemory, versions } = retention;
-    if (log.floor === 1) yield { offset: 0, load: () => {} };
-    const version = versions.at(oldestInMemory);
-    yield { offset: oldestInMemory, load: (to) => copyRows(engine.tables, version, to) };
-    for (const range of this.#ranges) {
-      const at = Math.max(range.oldest, Math.min(range.newest, offset));
-      if (at < oldestState) continue;
-      yield { offset: at, load: (to) => copyRows(range.engine.tables, range.versionOf(at), to) };
-    }
-    for (const checkpoint of this.checkpoints.all) {
-      if (checkpoint.offset < oldestState) continue;
-      const load = (to: Engine): void => {
-        const today = schema(to.definitions);
-        for (const _ of LoadedState.load(checkpoint, to, { today, development, stateHash: false }));
-      };
-      yield { offset: checkpoint.offset, load };
-    }
+    yield* source.load(engine);
+    return engine;
   }
 
   /** The indexes of all tables that a view at an offset can read. */

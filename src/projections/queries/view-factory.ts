@@ -1,8 +1,11 @@
+import type { RetainedLog } from '../../log/retained-log.js';
 import { MemoirError } from '../../platform/errors.js';
+import type { Pacer } from '../../platform/pacer.js';
 import type { Reclaimer } from '../../platform/platform.js';
 import type { Listener } from '../../log/memory/feed.js';
 import type { Log } from '../../log/log.js';
-import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
+import { offsetOf, type Position } from '../../log/position.js';
+import type { Steps } from '../../platform/steps.js';
 import type { Engine } from '../tables/engine.js';
 import type { Retention } from '../history/retention.js';
 import type { StateReconstruction } from '../history/state-reconstruction.js';
@@ -13,6 +16,7 @@ import { PinnedView, type PinnedState, type ViewFacade } from './view.js';
 export interface ViewFactoryParts {
   readonly engine: Engine;
   readonly log: Log;
+  readonly retained: RetainedLog;
   readonly retention: Retention;
   readonly reconstruction: StateReconstruction;
   readonly classes: { readonly View: typeof ViewFacade };
@@ -60,12 +64,12 @@ export class ViewFactory implements Listener {
     // A closed store can still be read.
   }
 
-  asOf(point: number | Date | Position, label = 'asOf()'): ViewFacade {
-    const { retention, reconstruction } = this.#parts;
-    const offset = this.#offsetFor(point);
+  *asOf(point: number | Date | Position, label: string, pacer: Pacer): Steps<ViewFacade> {
+    const { retained, retention, reconstruction } = this.#parts;
+    const offset = point instanceof Date ? yield* this.#offsetAt(point, pacer) : offsetOf(retained, point);
+    retained.checkState(offset, pacer);
     const isInMemory = offset >= retention.oldestInMemory;
-    const state = isInMemory ? retention.pinState(offset, label) : reconstruction.stateAt(offset);
-    return this.on(state);
+    return this.on(isInMemory ? retention.pinState(offset, label) : yield* reconstruction.rebuild(offset, pacer));
   }
 
   /** A view of a state, which it releases when it is closed or garbage-collected. */
@@ -139,14 +143,11 @@ export class ViewFactory implements Listener {
     return this.#facadeOf(view);
   }
 
-  /** @throws `OffsetInvalid`, `OffsetInFuture`, `OffsetCompacted` */
-  #offsetFor(point: number | Date | Position): number {
-    const { log, retention } = this.#parts;
-    if (point instanceof Date && Number.isNaN(point.getTime()))
-      throw new MemoirError('OffsetInvalid', 'asOf got an invalid Date');
-    const offset = point instanceof Date ? retention.times.offsetAt(point.getTime()) : offsetOf(log, point);
-    if (offset > log.head) throw inFutureError(log, offset);
-    if (offset < retention.oldestState) throw compactedError(log, offset, retention.oldestState + 1);
-    return offset;
+  /** @throws `OffsetInvalid`, `OffsetCompacted` */
+  *#offsetAt(date: Date, pacer: Pacer): Steps<number> {
+    const { retained, retention } = this.#parts;
+    const time = date.getTime();
+    if (Number.isNaN(time)) throw new MemoirError('OffsetInvalid', 'asOf got an invalid Date');
+    return retention.times.correctedOffsetAt(time) ?? (yield* retained.offsetAt(time, pacer));
   }
 }

@@ -26,6 +26,8 @@ export interface LoadOptions {
   readonly development: boolean;
   /** True to compute the hash of the rows. */
   readonly stateHash: boolean;
+  /** True for a past state, whose rows may share a key of an index that has become unique since. */
+  readonly allowsDuplicates?: boolean;
 }
 
 export interface LoadPlan extends LoadOptions {
@@ -80,7 +82,7 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
   static *load(encoded: EncodedState, engine: Engine, options: LoadOptions): Generator<LoadedState | undefined> {
     const loaded = new LoadedState(engine, options);
     yield* encoded.decode(options.today, loaded);
-    yield* loaded.#finish(encoded.offset);
+    yield* loaded.#finish(encoded.offset, options.allowsDuplicates);
     yield loaded;
   }
 
@@ -111,7 +113,7 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
   }
 
   /** Sorts the entries of one computed index per step: the longest part of a load that cannot be interrupted. */
-  *#finish(head: number): Generator<undefined> {
+  *#finish(head: number, allowsDuplicates = false): Generator<undefined> {
     this.head = head;
     this.rows ??= this.#hash;
     for (const { indexes } of this.engine.tables.values()) {
@@ -121,6 +123,7 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
       }
     }
     this.engine.endTransaction();
+    if (allowsDuplicates) return;
     const duplicate = this.engine.findDuplicate();
     if (duplicate !== undefined) throw this.#violation(duplicate);
     this.engine.stopTrackingDuplicates();
@@ -200,12 +203,21 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
 
 /** Loads the rows that other tables had at a version into an empty engine. Both share the row objects. */
 export function copyRows(from: Engine['tables'], version: number, engine: Engine): void {
+  for (const _ of copyRowsInSteps(from, version, engine));
+}
+
+/** Rows per step. */
+const COPIED_ROWS = 64;
+
+/** The same in steps, between which the other tables can be written to while that version is pinned. */
+export function* copyRowsInSteps(from: Engine['tables'], version: number, engine: Engine): Generator<undefined> {
   engine.begin();
   for (const [name, table] of engine.tables) {
     const source = from.get(name);
     // A table that was added later had no rows.
     if (source === undefined) continue;
     for (let slot = 0; slot < source.rows.length; slot++) {
+      if (slot % COPIED_ROWS === 0) yield;
       const row = source.rowAt(slot, version);
       if (row === undefined) continue;
       table.prepare(row);

@@ -1,11 +1,13 @@
+import type { BatchReader } from '../../log/archive.js';
 import { kindOf, type AnyChange } from '../../log/batch.js';
-import type { Log } from '../../log/log.js';
 import { NetChanges } from '../../log/streams/net-changes.js';
+import type { Steps } from '../../platform/steps.js';
 
 /** The net changes between two offsets, as `NetChanges` lists them; inverted and reversed if `to` is before `from`. */
-export function diff(log: Log, from: number, to: number): readonly AnyChange[] {
+export function* diff(batches: BatchReader, from: number, to: number): Steps<readonly AnyChange[]> {
   const net = new NetChanges();
-  for (const { changes } of log.read(Math.min(from, to) + 1, Math.max(from, to))) net.add(changes);
+  for (let offset = Math.min(from, to) + 1; offset <= Math.max(from, to); offset++)
+    net.add((yield* batches.at(offset)).changes);
   const forward = net.list();
   return from <= to ? forward : forward.map(invertChange).reverse();
 }

@@ -51,7 +51,7 @@ export class NamedConsumer {
 
   /** The position to store. Opening loads the batches of held consumers, which must not be more than memory had. */
   get storedPosition(): ConsumerPosition {
-    return this.#status === 'held' && !this.#isInMemory ? { ...this.position, status: 'released' } : this.position;
+    return this.#status === 'held' && !this.#canBeHeld ? { ...this.position, status: 'released' } : this.position;
   }
 
   /** The offset at which a new iterator begins. @throws `OptionInvalid`, `LineageChanged` */
@@ -73,7 +73,7 @@ export class NamedConsumer {
     if (offset === this.#offset && this.#status !== 'invalid') return false;
     this.#lineage = this.#parts.log.lineage;
     this.#offset = offset;
-    if (this.#status !== 'held') this.#enter(this.#isInMemory && !this.#isOverLimit ? 'held' : 'released');
+    if (this.#status !== 'held') this.#enter(this.#canBeHeld && !this.#isOverLimit ? 'held' : 'released');
     return true;
   }
 
@@ -92,7 +92,7 @@ export class NamedConsumer {
   /** The store was restored. @param isReplaced false if the log has only skipped ahead */
   restore(isReplaced: boolean): void {
     if (isReplaced) this.#enter('invalid');
-    else if (this.#status === 'held' && !this.#isInMemory) this.#enter('released');
+    else if (this.#status === 'held' && !this.#canBeHeld) this.#enter('released');
   }
 
   /** @throws `OptionInvalid` */
@@ -129,13 +129,15 @@ export class NamedConsumer {
     this.#unpin = undefined;
   }
 
-  get #isInMemory(): boolean {
-    return this.#offset + 1 >= this.#parts.log.floor;
+  /** A log that retains everything has its batches anyway; otherwise, they are held in memory. */
+  get #canBeHeld(): boolean {
+    return this.#parts.retention.isLogComplete || this.#offset + 1 >= this.#parts.log.floor;
   }
 
   get #isOverLimit(): boolean {
     const { log, retention, settings } = this.#parts;
     const { maxBytes, maxAgeMs } = this.#limit;
+    if (retention.isLogComplete) return false;
     // Beyond `pinnedBytesMax`, writes would fail.
     if (retention.pinnedBytesFrom(this.#offset) > Math.min(maxBytes, settings.pinnedBytesMax)) return true;
     const oldest = Math.max(this.#offset + 1, log.floor);

@@ -152,7 +152,7 @@ export class FollowerErasures {
   /** The projection's own batches have no events, and begin where it was built. */
   async #refoldSource(refold: Refold, history: History, fold: (batch: AnyBatch) => void): Promise<void> {
     const { source, older, parts } = this.#follower;
-    const { log, retention } = source;
+    const { retained: log, retention } = source;
     const { floor, head } = history;
     refold.startComparing(history);
     if (head === 0) return;

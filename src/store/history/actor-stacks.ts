@@ -1,10 +1,10 @@
 import type { AnyBatch } from '../../log/batch.js';
-import type { Log } from '../../log/log.js';
+import type { RetainedLog } from '../../log/retained-log.js';
 import type { Committer } from '../../txn/commit/committer.js';
 
 /** The batches of a store that writes, including those that wait for the log. */
 export interface WrittenBatches {
-  readonly log: Log;
+  readonly log: RetainedLog;
   readonly committer: Committer;
   /** As in `StoreWriter`. */
   readonly hasQueuedCalls: () => boolean;
@@ -28,14 +28,14 @@ interface Edit {
 
 /** The stacks of all users, folded from the batches of a store when they are asked for. */
 export class ActorStacks {
-  readonly #log: Log;
+  readonly #log: RetainedLog;
   readonly #committer: Committer;
   readonly #byActor = new Map<string, Stacks>();
   /** The first batch to read, and the next one. */
   #from: number;
   #next: number;
   /** The state of the store when it was read last. */
-  #read: Pick<Log, 'head' | 'epoch' | 'erasures'> & Pick<Committer, 'reverts'>;
+  #read: Pick<RetainedLog, 'head' | 'epoch' | 'erasures'> & Pick<Committer, 'reverts'>;
   /** The edits of the batches that were pending then, oldest first. */
   #edits: Edit[] = [];
   /** The floor when `#sweep` ran last. */
@@ -53,12 +53,17 @@ export class ActorStacks {
     this.#update();
     const stacks = this.#byActor.get(actor);
     if (stacks === undefined) return { undo: [], redo: [] };
-    dropBefore(stacks, this.#log.floor);
+    dropBefore(stacks, this.#floor);
     return stacks;
   }
 
+  /** Without a start, the stacks reach as far back as `keep`: reading a whole folder could take minutes. */
+  get #floor(): number {
+    return this.#from > 0 ? this.#log.floor : this.#log.windowFloor;
+  }
+
   #update(): void {
-    const { head, floor, epoch, erasures } = this.#log;
+    const { head, epoch, erasures } = this.#log;
     const { reverts } = this.#committer;
     if (epoch !== this.#read.epoch) this.#from = 0;
     // An erasure may have changed the actor of any batch.
@@ -66,6 +71,7 @@ export class ActorStacks {
     else if (reverts !== this.#read.reverts) this.#revertPending();
     else if (head !== this.#read.head) this.#edits = this.#edits.filter(({ offset }) => offset > head);
     this.#read = { head, epoch, erasures, reverts };
+    const floor = this.#floor;
     for (this.#next = Math.max(this.#next, floor); this.#next <= this.#committer.head; this.#next++)
       this.#add(this.#committer.find(this.#next)!);
     // Waits until as many batches have been removed as are left, so that it costs little per batch.
@@ -76,7 +82,7 @@ export class ActorStacks {
     this.#byActor.clear();
     this.#edits = [];
     this.#next = this.#from;
-    this.#sweptFloor = this.#log.floor;
+    this.#sweptFloor = this.#floor;
   }
 
   /** Another process was first: other batches may have the offsets of those that were pending. */

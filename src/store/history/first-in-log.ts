@@ -8,6 +8,7 @@ import { Engine } from '../../projections/tables/engine.js';
 import type { StoreParts } from '../store-parts.js';
 import type { StoreWriter } from '../writers/store-writer.js';
 import { ConditionSearch, firstWhere, type AnyFirstState, type Condition } from './first-where.js';
+import { SlicedRead } from './sliced-read.js';
 
 /** Length of a time slice, in ms. */
 const SLICE_MS = 8;
@@ -21,17 +22,19 @@ export async function firstInLog(
   writer: Pick<StoreWriter, 'readOlder'>,
   condition: Condition,
 ): Promise<AnyFirstState | undefined> {
+  const from = (start?: number) =>
+    new SlicedRead(parts, undefined).run((pacer) => firstWhere(parts, condition, start, pacer));
   const search = new ConditionSearch(parts, condition);
   const { log, retention } = parts;
   const { epoch, lineage } = log;
   const last = retention.oldestState;
-  const older = last === 0 ? undefined : writer.readOlder(last);
-  if (older === undefined) return firstWhere(parts, condition, {});
+  const older = last === 0 || parts.retained.archive !== undefined ? undefined : writer.readOlder(last);
+  if (older === undefined) return await from();
   // The search continues with the batches in memory, so they must stay until then.
   const release = retention.pinBatches('firstWhere()', () => last + 1);
   try {
     const found = await searchBatches(parts, search, older);
-    if (log.epoch === epoch) return found ?? firstWhere(parts, condition, { from: last });
+    if (log.epoch === epoch) return found ?? (await from(last));
   } catch (error) {
     // A restore removes the entries that are being read.
     if (log.epoch === epoch) throw error;

@@ -1,7 +1,9 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { handOutBatch } from '../../log/hand-out.js';
-import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
-import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { offsetOf, type Position } from '../../log/position.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import type { Pacer } from '../../platform/pacer.js';
+import type { Steps } from '../../platform/steps.js';
 import { StateCursor } from '../../projections/history/state-cursor.js';
 import { ConflictCheck } from '../../projections/queries/live/conflict-check.js';
 import type { PinnedState } from '../../projections/queries/view.js';
@@ -44,24 +46,24 @@ export class ConditionSearch {
   }
 }
 
-/** Finds the first readable state, from an offset on, for which a condition holds. */
-export function firstWhere(
+/** Finds the first state, from an offset on, for which a condition holds. */
+export function* firstWhere(
   parts: StoreParts,
   condition: Condition,
-  options: { readonly from?: number | Position },
-): AnyFirstState | undefined {
+  start: number | Position | undefined,
+  pacer: Pacer,
+): Steps<AnyFirstState | undefined> {
   const search = new ConditionSearch(parts, condition);
-  checkOptions('firstWhere', options, ['from']);
-  const { log, retention } = parts;
-  const { oldestState } = retention;
-  const from = options.from === undefined ? oldestState : offsetOf(log, options.from);
-  if (from > log.head) throw inFutureError(log, from);
-  if (from < oldestState) throw compactedError(log, from, oldestState + 1);
-  const cursor = new StateCursor(parts, true, 'firstWhere()');
-  if (search.holdsIn(cursor.moveTo(from))) return { offset: from, batch: undefined };
-  for (const batch of log.read(from + 1)) {
-    const { offset } = batch;
-    if (search.dependsOn(batch) && search.holdsIn(cursor.moveTo(offset)))
+  const { retained } = parts;
+  const { head } = retained;
+  const from = start === undefined ? retained.startFor(pacer) - 1 : offsetOf(retained, start);
+  retained.checkState(from, pacer);
+  const cursor = new StateCursor(parts, true, 'firstWhere()', pacer);
+  if (search.holdsIn(yield* cursor.moveTo(from))) return { offset: from, batch: undefined };
+  const batches = retained.reader(pacer);
+  for (let offset = from + 1; offset <= head; offset++) {
+    const batch = yield* batches.at(offset);
+    if (search.dependsOn(batch) && search.holdsIn(yield* cursor.moveTo(offset)))
       return { offset, batch: handOutBatch(batch, parts.settings.development) };
   }
   return undefined;

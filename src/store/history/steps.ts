@@ -1,11 +1,15 @@
+import type { OffsetRange } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { handOutBatch } from '../../log/hand-out.js';
-import type { Log } from '../../log/log.js';
-import { compactedError, inFutureError, lineageChangedError, offsetOf, type Position } from '../../log/position.js';
+import { lineageChangedError, offsetOf, type Position } from '../../log/position.js';
+import type { Abort } from '../../platform/abort.js';
 import { checkOptions } from '../../platform/errors.js';
+import { SYNC, type Pacer } from '../../platform/pacer.js';
+import { runStepsNow, type Steps } from '../../platform/steps.js';
 import { StateCursor } from '../../projections/history/state-cursor.js';
 import type { ViewFacade } from '../../projections/queries/view.js';
 import type { StoreParts } from '../store-parts.js';
+import { SlicedRead } from './sliced-read.js';
 
 /** `Step` without the types of the tables. */
 export interface AnyStep {
@@ -22,37 +26,75 @@ export interface AnyStepsRange {
 /** The batches between two offsets, each with the state after it. Every iteration reads them lazily. */
 export function stepsOf(parts: StoreParts, range: AnyStepsRange): Iterable<AnyStep> {
   checkOptions('steps', range, ['from', 'to']);
-  const { log } = parts;
-  const { floor, head } = log;
+  const offsets = offsetsOf(parts, range, SYNC);
+  return {
+    *[Symbol.iterator]() {
+      const { lineage, discontinuities } = parts.log;
+      const stepTo = stepper(parts, offsets, SYNC);
+      for (const offset of each(offsets)) {
+        // After a restore, the offsets may belong to other batches.
+        if (parts.log.discontinuities !== discontinuities) throw lineageChangedError(parts.log, lineage);
+        yield* closingAfter(runStepsNow(stepTo(offset)));
+      }
+    },
+  };
+}
+
+/** The same in time slices. */
+export function stepsInSlices(
+  parts: StoreParts,
+  range: AnyStepsRange & { readonly signal?: Abort },
+): AsyncIterable<AnyStep> {
+  checkOptions('stepsAsync', range, ['from', 'to', 'signal']);
+  const read = new SlicedRead(parts, range.signal);
+  const offsets = offsetsOf(parts, range, read.pacer);
+  return {
+    async *[Symbol.asyncIterator]() {
+      const stepTo = stepper(parts, offsets, read.pacer);
+      for (const offset of each(offsets)) yield* closingAfter(await read.run(() => stepTo(offset)));
+    },
+  };
+}
+
+/** Returns undefined if there are no steps. */
+function offsetsOf({ retained }: StoreParts, range: AnyStepsRange, pacer: Pacer): OffsetRange | undefined {
+  const { head } = retained;
   // As in `changes`, offset 0 means the first batch.
-  const from = Math.max(1, offsetOf(log, range.from ?? floor));
-  const to = Math.max(1, offsetOf(log, range.to ?? head));
+  const to = Math.max(1, offsetOf(retained, range.to ?? head));
+  const usual = retained.startFor(pacer);
+  const from = Math.max(1, offsetOf(retained, range.from ?? (to < usual ? retained.floorFor(pacer) : usual)));
   // There is nothing after the head yet, and no batch at the head of a store that was started from a snapshot.
-  if (from === head + 1 || (from === head && floor > head)) return [];
-  checkReadable(log, from);
-  checkReadable(log, to);
-  return { [Symbol.iterator]: () => steps(parts, from, to) };
+  if (from === head + 1 || (from === head && retained.retainedFrom > head)) return undefined;
+  retained.checkBatch(from, pacer);
+  retained.checkBatch(to, pacer);
+  return { from, to };
 }
 
-function checkReadable(log: Log, offset: number): void {
-  if (offset < log.floor) throw compactedError(log, offset);
-  if (offset > log.head) throw inFutureError(log, offset);
-}
-
-function* steps(parts: StoreParts, from: number, to: number): Generator<AnyStep, void, undefined> {
-  const { log, views } = parts;
-  const { lineage, discontinuities } = log;
+function* each(offsets: OffsetRange | undefined): Generator<number> {
+  if (offsets === undefined) return;
+  const { from, to } = offsets;
   const direction = from <= to ? 1 : -1;
-  const cursor = new StateCursor(parts, direction > 0, 'steps()');
-  for (let offset = from; offset !== to + direction; offset += direction) {
-    // After a restore, the offsets may belong to other batches.
-    if (log.discontinuities !== discontinuities) throw lineageChangedError(log, lineage);
-    const batch = handOutBatch(log.at(offset), parts.settings.development);
-    const view = views.on(cursor.moveTo(offset));
-    try {
-      yield { batch, view };
-    } finally {
-      view.close();
-    }
+  for (let offset = from; offset !== to + direction; offset += direction) yield offset;
+}
+
+/** Returns a function that reads one step after the other. */
+function stepper(
+  parts: StoreParts,
+  offsets: OffsetRange | undefined,
+  pacer: Pacer,
+): (offset: number) => Steps<AnyStep> {
+  const cursor = new StateCursor(parts, offsets === undefined || offsets.from <= offsets.to, 'steps()', pacer);
+  const batches = parts.retained.reader(pacer);
+  return function* (offset) {
+    const batch = handOutBatch(yield* batches.at(offset), parts.settings.development);
+    return { batch, view: parts.views.on(yield* cursor.moveTo(offset)) };
+  };
+}
+
+function* closingAfter(step: AnyStep): Generator<AnyStep, void, undefined> {
+  try {
+    yield step;
+  } finally {
+    step.view.close();
   }
 }

@@ -32,10 +32,10 @@ interface Difference {
  */
 export function checkProjection(definition: ProjectionDefinition, owner: StoreParts, source = owner): void {
   const { head } = owner.log;
-  const { log, metadata } = source;
+  const { retained: log, metadata } = source;
   const inputs = definition.from === 'rows' ? [insertsOf(definition, owner)] : [];
   // Folds from rows may depend on the order of their input, so agreeing with the log is enough.
-  if (log.floor === 1 && !metadata.sequences.has(ERASURE_SEQUENCE)) inputs.push(log.read(1, head));
+  if (log.windowFloor === 1 && !metadata.sequences.has(ERASURE_SEQUENCE)) inputs.push(log.read(1, head));
   let first: Difference | undefined;
   for (const batches of inputs) {
     const difference = source.transactions.forbidDuring(() => compareWithFold(definition, owner, batches));

@@ -132,13 +132,13 @@ async function loadState(
   definition: ProjectionDefinition,
   snapshot: unknown,
 ): Promise<StartState | undefined> {
-  const { engine, settings, log } = source;
+  const { engine, settings, log, retained } = source;
   if (!(snapshot instanceof VerifiedSnapshotFile))
     throw new MemoirError('OptionInvalid', `snapshot must come from readSnapshot(bytes), got ${show(snapshot)}`);
   if (snapshot.lineage !== log.lineage)
     throw new MemoirError('LineageChanged', 'the snapshot is of a projection of another log', { lineage: log.lineage });
   const { offset } = snapshot;
-  if (offset + 1 < log.floor) throw compactedError(log, offset + 1);
+  if (offset + 1 < retained.retainedFrom) throw compactedError(retained, offset + 1, retained.retainedFrom);
   if (offset > log.head) throw inFutureError(log, offset);
   const { development, filterRows, stateHash } = settings;
   const definitions = tablesForFollower(definition, engine);

@@ -14,7 +14,7 @@ export function loadLastFolded(parts: StoreParts, { definition, engine }: Standa
   const { name, version } = definition;
   const offset = gaps.openSince(name) - 1;
   const found = allMetadata.at(-1)!.sequences.get(versionSequence(name)) ?? 0;
-  if (Math.abs(found) !== version || !(offset > 0) || offset < retention.oldestState) return undefined;
+  if (Math.abs(found) !== version || !(offset > 0) || offset < parts.retained.floor - 1) return undefined;
   const past =
     offset >= retention.oldestInMemory
       ? { tables: parts.engine.tables, version: retention.versions.at(offset) }

@@ -29,14 +29,14 @@ export function emptyState(
 
 /** True if a projection can be built from what the store still has. */
 export function canBuild(
-  { log }: StoreParts,
+  { retained: log }: StoreParts,
   writer: Pick<StoreWriter, 'readOlder'> | undefined,
   { from }: ProjectionDefinition,
 ): boolean {
   return from === 'rows' || hasWholeLog(log, writer);
 }
 
-function hasWholeLog(log: StoreParts['log'], writer: Pick<StoreWriter, 'readOlder'> | undefined): boolean {
+function hasWholeLog(log: StoreParts['retained'], writer: Pick<StoreWriter, 'readOlder'> | undefined): boolean {
   return log.floor === 1 || writer?.readOlder(log.head) !== undefined;
 }
 
@@ -47,7 +47,7 @@ export function newBuild(
   state: StandaloneProjection,
   pace: Pace,
 ): OnlineBuild {
-  const { engine, log, views, streams, retention, settings, transactions } = parts;
+  const { engine, retained: log, views, streams, retention, settings, transactions } = parts;
   return new OnlineBuild(state, {
     ...{ log, views, tables: engine.tables, turns: platform, ...pace },
     guard: () => streams.checkOpen(),

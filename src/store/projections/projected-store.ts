@@ -214,7 +214,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
   }
 
   async #foldSome(): Promise<void> {
-    const { log } = this.#start.source;
+    const { retained: log } = this.#start.source;
     for (let left = this.#start.plan.batches; left > 0 && this.lag > 0 && !this.#isOutdated; left--) {
       if (this.head + 1 < log.floor) return this.#overtaken();
       await (this.#erasures.isPending ? this.#foldErased() : this.#foldNext(log.at(this.head + 1)));
@@ -273,8 +273,8 @@ export class ProjectedStore extends ReadableStore implements Listener {
 
   /** Called when the source has dropped batches that were yet to be folded. */
   async #overtaken(): Promise<void> {
-    const { log } = this.#start.source;
-    if (this.#definition.from === 'log') throw compactedError(log, this.head + 1);
+    const { retained: log } = this.#start.source;
+    if (this.#definition.from === 'log' && log.retainedFrom > 1) throw compactedError(log, this.head + 1);
     await this.#rebuild();
   }
 
@@ -315,7 +315,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
   /** Returns to the state before a batch, from which it is folded again. */
   async #goBack(point: number, definition: ProjectionDefinition): Promise<void> {
     const { log: own, engine, reconstruction, retention, settings, streams } = this.#parts;
-    const { log } = this.#start.source;
+    const { retained: log } = this.#start.source;
     streams.checkOpen();
     if (this.#isOutdated) return this.#rebuild(definition);
     const offset = offsetOf(log, point);

@@ -22,7 +22,7 @@ export function refoldedBatches(
   definition: ProjectionDefinition,
   last: number,
 ): AsyncIterable<AnyBatch> | undefined {
-  const { log, engine } = source;
+  const { retained: log, engine } = source;
   const batches = log.floor === 1 ? log.read(1) : older?.readOlder(last);
   const state = emptyState(source, definition, tablesForFollower(definition, engine));
   return batches && foldAll(source, state, batches, last);

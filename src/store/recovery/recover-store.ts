@@ -1,3 +1,8 @@
+import { RetainedLog } from '../../log/retained-log.js';
+import { DEFAULT_KEEP } from '../../log/retention-options.js';
+import type { LoadedState } from '../../projections/snapshots/snapshot-loader.js';
+import { LogArchive, type ArchivedLog } from '../archive/log-archive.js';
+import { addOlderGaps } from '../archive/older-gaps.js';
 import type { NamedConsumers } from '../consumers/named-consumers.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError, show } from '../../platform/errors.js';
@@ -32,6 +37,7 @@ const BATCHES_PER_TRIM = 1024;
 
 export interface DurableCommitterInit {
   readonly log: MemoryLog;
+  readonly retained: RetainedLog;
   readonly metadata: StoreMetadata;
   readonly feed: Feed;
   readonly retention: Retention;
@@ -40,7 +46,7 @@ export interface DurableCommitterInit {
 
 export interface RecoverOptions {
   readonly settings: StoreSettings;
-  readonly durableLog: ReadableLog;
+  readonly durableLog: ArchivedLog;
   /** Metadata of the batches that readers can see and, if the store writes, metadata that includes pending batches. */
   readonly allMetadata: readonly [StoreMetadata, StoreMetadata?];
   readonly createCommitter: (init: DurableCommitterInit) => Committer;
@@ -48,13 +54,43 @@ export interface RecoverOptions {
   readonly consumers?: NamedConsumers | undefined;
   /** Counts the batches after the newest snapshot. */
   readonly schedule?: SnapshotSchedule;
+  /** True if the log deletes nothing, so that no batches have to be loaded for consumers. */
+  readonly retainsAll?: () => boolean;
   /** False to read only what the present state needs. */
   readonly hasHistory?: boolean;
 }
 
-/** The offset of the oldest batch that retention keeps in memory. */
-function firstRetained({ keep }: StoreSettings, { floor, head }: ReadableLog): number {
-  return keep === 'all' || keep.batches === undefined ? floor : Math.max(floor, head + 1 - keep.batches);
+/** A store in the state of a log, and its way to the batches that are not in memory. */
+export interface RecoveredStore {
+  readonly parts: StoreParts;
+  readonly archive: LogArchive;
+}
+
+/** True if old batches can be read synchronously when somebody asks for them, so that they need not be loaded. */
+function readsOnDemand({ settings, durableLog }: RecoverOptions): boolean {
+  return settings.retain !== 'window' && durableLog.canIndex === true;
+}
+
+/** As in `Retention`. */
+function isLogComplete(options: RecoverOptions): boolean {
+  return readsOnDemand(options) && options.retainsAll?.() === true;
+}
+
+/** The offset of the oldest batch to load into memory. */
+function firstLoaded(options: RecoverOptions, snapshot: LoadedState | undefined): number {
+  const { settings, durableLog, consumers, hasHistory = true } = options;
+  const { keep, retain } = settings;
+  const { floor, head } = durableLog;
+  // A limit of age or size alone does not tell where to begin, and the log may be much longer than it allows.
+  const unknown = retain === 'window' ? Infinity : DEFAULT_KEEP.batches;
+  const batches = keep === 'all' ? Infinity : (keep.batches ?? unknown);
+  let first = hasHistory ? head + 1 - batches : head + 1;
+  if (snapshot !== undefined && readsOnDemand(options)) {
+    // If a wrong clock has dated the newest batch ahead, loading it corrects its time.
+    first = Math.max(first, snapshot.head + (snapshot.at > platform.clock() ? 0 : 1));
+  }
+  const held = isLogComplete(options) ? undefined : consumers?.oldestHeld;
+  return Math.max(floor, Math.min(first, held ?? Infinity));
 }
 
 /** True if all batches must be decoded: only then sizes of rows and versions of projections are known. */
@@ -74,16 +110,8 @@ export function logReadOptions(
 }
 
 /** Recovers a store from the newest snapshot of its log and the batches after it. */
-export async function recoverStore({
-  settings,
-  durableLog,
-  allMetadata,
-  createCommitter,
-  consumers,
-  schedule,
-  hasHistory = true,
-}: RecoverOptions): Promise<StoreParts> {
-  const { definitions, filterRows } = settings;
+export async function recoverStore(options: RecoverOptions): Promise<RecoveredStore> {
+  const { settings, durableLog, allMetadata, createCommitter, consumers, schedule } = options;
   const [metadata, pending = metadata] = allMetadata;
   const today = currentSchema(settings);
   const schemas = new StoredSchemas(today);
@@ -95,11 +123,9 @@ export async function recoverStore({
       if (from > 0) gaps.addSchema(written, today, from);
     },
   };
-  const empty = (): Engine => new Engine(definitions, filterRows);
-  const needed = consumers?.oldestHeld ?? Infinity;
-  const first = hasHistory ? firstRetained(settings, durableLog) : durableLog.head + 1;
-  const firstKept = Math.min(first, Math.max(needed, durableLog.floor));
-  const known = needsDecoded(settings) ? [] : await readBeforeSnapshot(durableLog, firstKept);
+  const empty = (): Engine => new Engine(settings.definitions, settings.filterRows);
+  const isEager = !readsOnDemand(options) && !needsDecoded(settings);
+  const known = isEager ? await readBeforeSnapshot(durableLog, firstLoaded(options, undefined)) : [];
   const loaded = await loadNewestSnapshot(recovery, empty);
   const { engine, head: snapshotHead } = loaded ?? { engine: empty(), head: 0 };
   engine.trackDuplicates();
@@ -108,22 +134,25 @@ export async function recoverStore({
     metadata.reset(loaded);
   }
   const { head } = durableLog;
+  const firstKept = firstLoaded(options, loaded);
+  const firstRead = Math.min(firstKept, snapshotHead + 1);
+  if (readsOnDemand(options)) await addOlderGaps({ gaps, settings, engine }, durableLog, firstRead);
   const onEntry = schedule?.startAfter(snapshotHead, loaded?.snapshotBytes ?? 0);
-  const batches = readStoredBatches(
-    { ...recovery, ...(onEntry && { onEntry }) },
-    Math.min(firstKept, snapshotHead + 1),
-    known,
-  );
+  const batches = readStoredBatches({ ...recovery, ...(onEntry && { onEntry }) }, firstRead, known);
   // Batches that retention does not keep need no history.
   const lastAt =
     firstKept <= snapshotHead + 1 ? undefined : await loadBatches(firstKept - 1, batches, engine, metadata, head);
   const atStart = firstKept === snapshotHead + 1 ? loaded?.at : lastAt;
   const log = new MemoryLog(durableLog.lineage, { head: firstKept - 1, lastAt: atStart ?? -Infinity });
+  const retained = new RetainedLog(log);
   const parts = createStoreParts({
-    ...{ settings, engine, log, metadata, pending, gaps },
-    createCommitter: (feed, retention, written) => createCommitter({ log, metadata, feed, retention, written }),
+    ...{ settings, engine, log, retained, metadata, pending, gaps },
+    createCommitter: (feed, retention, written) =>
+      createCommitter({ log, retained, metadata, feed, retention, written }),
   });
   const { retention } = parts;
+  const archive = new LogArchive(parts, durableLog);
+  retention.isLogComplete = isLogComplete(options);
   consumers?.attach(parts);
   await replay(parts, batches, snapshotHead, head);
   schemas.checkOwner(settings.upgrades);
@@ -133,7 +162,7 @@ export async function recoverStore({
   retention.startAt(Math.max(snapshotHead, firstKept - 1));
   retention.trim();
   parts.feed.reset();
-  return parts;
+  return { parts, archive };
 }
 
 /** Marks the projections of which the schema of the newest state shows that they are out of date. */

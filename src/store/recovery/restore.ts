@@ -217,6 +217,7 @@ function replaceContent(parts: StoreParts, state: ReplacementState, replaceLog: 
   engine.adopt(state.engine);
   replaceLog();
   gaps.reset();
+  parts.reconstruction.forget();
   for (const metadata of allMetadata) metadata.reset(state);
   feed.reset();
   retention.trim();

@@ -10,7 +10,7 @@ import type { StoreSettings } from '../store-options.js';
 import type { StoreParts } from '../store-parts.js';
 import { BatchApplier } from './batch-applier.js';
 import { decodeBatches } from '../recovery/read-log.js';
-import { recoverStore, logReadOptions } from '../recovery/recover-store.js';
+import { logReadOptions, recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
 import { replaceHistory, replaceState } from '../recovery/restore.js';
 import { readHistory, readState } from './read-state.js';
 
@@ -32,13 +32,13 @@ const MOVED: readonly unknown[] = ['LineageChanged', 'OffsetCompacted', 'OffsetI
 export async function followLog(settings: StoreSettings, open: OpenLog): Promise<LogFollower> {
   return await attempt(open, async (source, compactions) => {
     let committer: Committer | undefined;
-    const parts = await recoverStore({
+    const recovered = await recoverStore({
       // The writer may remove old batches faster than they can be read.
       ...{ settings, durableLog: source, hasHistory: compactions < ATTEMPTS / 2 },
       allMetadata: [new StoreMetadata(settings.idWindow, settings.stateHash ? new StateHashHistory() : undefined)],
       createCommitter: ({ log, feed, retention }) => (committer = new MemoryCommitter(log, feed, retention)),
     });
-    return new LogFollower(parts, committer!, source, open);
+    return new LogFollower(recovered, committer!, source, open);
   });
 }
 
@@ -73,6 +73,7 @@ function hasMoved(error: unknown): boolean {
  */
 export class LogFollower {
   readonly parts: StoreParts;
+  readonly archive: RecoveredStore['archive'];
   readonly #applier: BatchApplier;
   readonly #open: OpenLog;
   #source: FollowedLog;
@@ -80,9 +81,10 @@ export class LogFollower {
   readonly #following: Promise<void>;
   #closed: Promise<void> | undefined;
 
-  constructor(parts: StoreParts, committer: Committer, source: FollowedLog, open: OpenLog) {
+  constructor({ parts, archive }: RecoveredStore, committer: Committer, source: FollowedLog, open: OpenLog) {
     const { engine, allMetadata, transactions } = parts;
     this.parts = parts;
+    this.archive = archive;
     this.#applier = new BatchApplier({ engine, committer, allMetadata, transactions });
     this.#source = source;
     this.#open = open;
@@ -166,8 +168,9 @@ export class LogFollower {
       const same = isErased ? await readHistory(this.parts, source) : undefined;
       const state = same?.state ?? (await readState(this.parts, source));
       this.#source = source;
-      if (this.#isOver()) await source.close();
-      else if (same !== undefined) replaceHistory(this.parts, state, same.history);
+      if (this.#isOver()) return await source.close();
+      this.archive.use(source);
+      if (same !== undefined) replaceHistory(this.parts, state, same.history);
       else replaceState(this.parts, state, source.lineage, isReplaced);
     });
   }

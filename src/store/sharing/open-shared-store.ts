@@ -12,7 +12,7 @@ import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
 import { followStore } from '../projections/follow-store.js';
 import { checkReferencesInSlices } from '../recovery/check-stored-references.js';
 import { initializeLog } from '../recovery/initialize-log.js';
-import { recoverStore } from '../recovery/recover-store.js';
+import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
 import type { StoreSettings } from '../store-options.js';
 import type { StoreParts } from '../store-parts.js';
 import { DurableWriter } from '../writers/durable-writer.js';
@@ -61,11 +61,11 @@ export async function openSharedStore(
       lastFailure: () => log.lastFailure,
       timeoutMs: plan.timeoutMs,
     };
-    const { parts, queue } = await recover(settings, log, schedule, { sharing, pendingBytesMax });
+    const { parts, archive, queue } = await recover(settings, log, schedule, { sharing, pendingBytesMax });
     const isOutdated = pendingUpgrades(parts).length > 0;
     if (!isOutdated) await checkReferencesInSlices(parts.engine, settings);
     settings.constraints.enforceIn(parts.engine);
-    const writer = new DurableWriter({ parts, queue, durableLog: log, schedule, compacts: true });
+    const writer = new DurableWriter({ parts, archive, queue, durableLog: log, schedule, plan });
     const { onError } = settings;
     const prepare = async (): Promise<void> => shared.prepare();
     const election = new WriterElection({ log, plan, prepare, onError });
@@ -73,6 +73,7 @@ export async function openSharedStore(
     shared.start();
     await election.start();
     if (isOutdated) await waitForUpgrades(shared, election, plan);
+    writer.start();
     const effects = startSharedEffects(parts, shared, { log, plan, election });
     const project = (...given: Parameters<SharedStoreProject>) => followStore(parts, shared, ...given);
     return new SharedStore({ parts, writer: shared, election, consumers: undefined, effects, project });
@@ -121,19 +122,19 @@ async function recover(
   log: BlockLog,
   schedule: SnapshotSchedule,
   options: { readonly sharing: LogSharing; readonly pendingBytesMax: number },
-): Promise<{ readonly parts: StoreParts; readonly queue: CommitQueue }> {
+): Promise<RecoveredStore & { readonly queue: CommitQueue }> {
   const { idWindow, stateHash } = settings;
   for (let left = ATTEMPTS; ; left--) {
     let queue: CommitQueue | undefined;
     const metadata = new StoreMetadata(idWindow, stateHash ? new StateHashHistory() : undefined);
     try {
-      const parts = await recoverStore({
+      const recovered = await recoverStore({
         ...{ settings, durableLog: log, schedule },
         allMetadata: [metadata, new StoreMetadata(idWindow, undefined, metadata)],
         createCommitter: (init) =>
           (queue = new CommitQueue({ ...init, ...options, durableLog: log, randomId: platform.lineage })),
       });
-      return { parts, queue: queue! };
+      return { ...recovered, queue: queue! };
     } catch (error) {
       if (left === 1 || !isOutdatedRead(error)) throw error;
       await log.refresh();

@@ -1,6 +1,7 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { LogPlan } from '../../log/byte-log.js';
+import type { Keep } from '../../log/retention-options.js';
 import type { StoreOptions } from './options.js';
 import type { ReadableStore } from './readable-store.js';
 
@@ -28,6 +29,8 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
 > {
   /** The log: `fileLog({ dir })` from `memoir/log/file`. */
   readonly log: LogPlan;
+  /** With it, `keep` limits only what is in memory, and all that the log has can be read. */
+  readonly retain?: Keep;
   /** Takes no lock and writes nothing. */
   readonly readOnly: true;
 }

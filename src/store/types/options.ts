@@ -144,6 +144,11 @@ export interface LogOptions<S extends Tables, E extends Events = NoEvents> exten
   /** The log: `fileLog({ dir })` from `memoir/log/file`. */
   readonly log: LogPlan;
   /**
+   * How much history the log retains, which can be more than `keep` leaves in memory. Default: `keep`, if that is
+   * given; otherwise everything in a new folder and in PostgreSQL, and the last 100,000 batches in etcd and JetStream.
+   */
+  readonly retain?: Keep;
+  /**
    * The initial state of an empty log. It is written completely or not at all. Leave it out when you open the store
    * again.
    */

@@ -32,6 +32,20 @@ export interface RowChange<R> {
   readonly after: R | undefined;
 }
 
+/** The batches in which `history` looks for changes. */
+export interface HistoryRange {
+  /** The first batch. */
+  readonly from?: number | Position;
+  /** The last batch, inclusive. */
+  readonly to?: number | Position;
+}
+
+/** Options of the methods that read the past in time slices. */
+export interface ReadOptions {
+  /** Ends the read, which then rejects with `WaitAborted`. */
+  readonly signal?: Abort;
+}
+
 /** Options of `project`. */
 export interface ProjectOptions {
   /** A snapshot of the projection to continue from, from `readSnapshot`. Default: it is built as its `from` says. */
@@ -89,8 +103,13 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents> {
   readonly lineage: string;
   /** The offset of the newest batch; 0 if there is none. */
   readonly head: number;
-  /** The offset of the oldest readable batch; `head + 1` if there is none. */
+  /** The offset of the oldest batch that can be read synchronously; `head + 1` if there is none. */
   readonly floor: number;
+  /**
+   * The offset of the oldest batch that is retained; 1 if no history was deleted. It is below `floor` only in logs that
+   * processes share, whose older batches are read by `follow` and by the methods whose names end with `Async`.
+   */
+  readonly retainedFrom: number;
   /**
    * The state at the head. All callers get the same view until the next batch: closing it closes it for all of them,
    * and only the first caller's label counts. For a view of your own, use `asOf(store.head)`, or `read`, which closes
@@ -103,6 +122,11 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents> {
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `OffsetInvalid`
    */
   asOf(point: number | Date | Position, options?: { readonly label?: string }): View<S>;
+  /**
+   * As `asOf`, but rebuilds an old state in time slices, while the store remains in use.
+   * @throws (rejects) as `asOf`, and `WaitAborted`
+   */
+  asOfAsync(point: number | Date | Position, options?: { readonly label?: string } & ReadOptions): Promise<View<S>>;
   /** Runs a query on the present state, and closes the view afterwards. */
   read<A>(query: (view: View<S>) => A): A;
   /** One batch of the log. @throws `OffsetCompacted`, `OffsetInFuture` */
@@ -116,6 +140,8 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents> {
   lastBatch(): Batch<S, E> | undefined;
   /** The net changes between the states after two offsets, forwards or backwards. */
   diff(from: number | Position, to: number | Position): readonly Change<S>[];
+  /** As `diff`, in time slices. */
+  diffAsync(from: number | Position, to: number | Position, options?: ReadOptions): Promise<readonly Change<S>[]>;
   /**
    * Steps through history: `for (const { batch, view } of store.steps({ from, to }))`, oldest first, or newest first if
    * `from` is after `to`. Each view is closed when the loop goes on. A step takes time in proportion to its batch, not
@@ -123,12 +149,14 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents> {
    * @throws `OffsetCompacted`, also while stepping if retention overtakes it, `OffsetInFuture`, `LineageChanged`
    */
   steps(range?: StepsRange): Iterable<Step<S, E>>;
+  /** As `steps`, in time slices, for `for await`. Without `from`, it begins at `retainedFrom`. */
+  stepsAsync(range?: StepsRange & ReadOptions): AsyncIterable<Step<S, E>>;
   /**
    * Finds the first state for which a condition holds, such as `(db) => db.users.has('u1')`. It reads every batch from
    * there on, but evaluates the condition again only if a batch has changed something that it read.
    *
    * @param condition a query; any truthy result counts. It can read only its own view.
-   * @param options `from`: the first state to search. Default: the oldest readable one, before the batch at `floor`
+   * @param options `from`: the first state to search. Default: that before the batches which `keep` allows in memory
    * @returns undefined if it holds for no state up to the head
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `LazyResult`, `UntrackedRead`
    */
@@ -136,12 +164,29 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents> {
     condition: (view: View<S>) => unknown,
     options?: { readonly from?: number | Position },
   ): FirstState<S, E> | undefined;
+  /** As `firstWhere`, in time slices. Without `from`, it begins before `retainedFrom`. */
+  firstWhereAsync(
+    condition: (view: View<S>) => unknown,
+    options?: { readonly from?: number | Position } & ReadOptions,
+  ): Promise<FirstState<S, E> | undefined>;
   /**
-   * All changes of a row in the readable batches, oldest first, each with its batch's time and metadata. Where the log
-   * goes back further than the row versions in memory (because of the `history` option, or after opening from a
-   * snapshot), every older batch is read.
+   * The changes of a row, oldest first, each with its batch's time and metadata. A folder finds old ones by its index;
+   * elsewhere, every batch is read that is older than the row versions in memory.
+   *
+   * @param range Default: from `floor` to the head. With `{ from: 1 }`, the result is complete or the call throws.
+   * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`
    */
-  history<N extends keyof S & string>(table: N, key: KeyOf<S[N]>): readonly RowChange<RowOf<S[N]>>[];
+  history<N extends keyof S & string>(
+    table: N,
+    key: KeyOf<S[N]>,
+    range?: HistoryRange,
+  ): readonly RowChange<RowOf<S[N]>>[];
+  /** As `history`, in time slices. Without `from`, it begins at `retainedFrom`. */
+  historyAsync<N extends keyof S & string>(
+    table: N,
+    key: KeyOf<S[N]>,
+    range?: HistoryRange & ReadOptions,
+  ): Promise<readonly RowChange<RowOf<S[N]>>[]>;
   /** The batches from an offset on: first from the log, then live, without gaps or duplicates. */
   changes<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
     options: StreamOptions<S, N, M> & WithMarkers,
@@ -180,6 +225,8 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents> {
   ): Observable<A>;
   /** The events of a stream whose batches are still in the log. @throws `OptionInvalid` */
   stream(name: string): EventStream<E>;
+  /** As `stream`, with the events that a shared log has beyond `floor`. To find them, it reads all its batches. */
+  streamAsync(name: string, options?: ReadOptions): Promise<EventStream<E>>;
   /** Resolves once a batch has been appended and delivered to subscribers. @throws `WaitAborted`, `StoreClosed` */
   waitFor(offset: number | Position, options?: { readonly signal?: Abort }): Promise<void>;
   /** Readers that prevent history from being reclaimed, oldest first. */
@@ -196,8 +243,8 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents> {
   snapshot(options?: { readonly label?: string }): Snapshot;
   /**
    * A hash of the state, as 32 hexadecimal digits: equal for equal states on any machine, and equal to that of a
-   * snapshot at the same offset. Needs `stateHash: true`. Available for the head and for any offset that `asOf` can
-   * open.
+   * snapshot at the same offset. Needs `stateHash: true`. Available for the batches in memory that this process has
+   * applied.
    * @throws `OptionInvalid` if the store keeps no hash, `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`
    */
   stateHash(offset?: number | Position): string;

@@ -6,7 +6,7 @@ import type { View } from '../../projections/queries/view-types.js';
 
 /** The batches to step through. If `from` is after `to`, they come newest first. */
 export interface StepsRange {
-  /** The first batch. Default: the oldest readable one. */
+  /** The first batch. Default: the oldest of those that `keep` allows in memory. */
   readonly from?: number | Position;
   /** The last batch, inclusive. Default: the newest one at the time of the call. */
   readonly to?: number | Position;

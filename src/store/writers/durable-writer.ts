@@ -2,16 +2,14 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import { proportionalScheduler } from '../../platform/time-slices.js';
-import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import type { AnyBatch } from '../../log/batch.js';
-import type { ByteLog } from '../../log/byte-log.js';
+import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import type { Snapshot } from '../../projections/snapshots/snapshot.js';
 import type { VerifiedSnapshot } from '../../projections/snapshots/verified-snapshot.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
+import { LogRetention } from '../archive/log-retention.js';
 import { durableErasureLog, type AppendedLog, type ErasureLog } from '../erasure/erasure-log.js';
-import { decodeBatches } from '../recovery/read-log.js';
-import { logReadOptions } from '../recovery/recover-store.js';
+import type { RecoveredStore } from '../recovery/recover-store.js';
 import { replaceState, SnapshotRestore } from '../recovery/restore.js';
 import type { StoreParts } from '../store-parts.js';
 import { takeSnapshot } from '../snapshots/take-snapshot.js';
@@ -20,24 +18,19 @@ import { ClockCheck } from './clock-check.js';
 import type { SnapshotSchedule } from './snapshot-schedule.js';
 import type { StoreWriter } from './store-writer.js';
 
-export interface DurableWriterParts {
-  readonly parts: StoreParts;
+export interface DurableWriterParts extends RecoveredStore {
   /** Appends the batches of transactions to `durableLog`. */
   readonly queue: CommitQueue;
   readonly durableLog: ByteLog;
   /** `durableLog`, as `queue` appends to it. Undefined for a log that processes share: nothing can be erased there. */
   readonly appendedLog?: AppendedLog;
   readonly schedule: SnapshotSchedule;
-  /** Whether old batches are removed from the log. */
-  readonly compacts: boolean;
+  readonly plan: LogPlan;
 }
 
 /** What a transaction returned: its batch, unless it was empty. */
 type Outcome = { readonly appended?: false; readonly repeated?: true };
 type Thrown = { readonly error: unknown };
-
-/** Snapshots kept beside the log: if the newest is damaged, the one before it is used. */
-const SNAPSHOTS_KEPT = 2;
 
 /**
  * Length of a time slice for encoding a snapshot, in ms. A short slice mostly fits into the time that a group of
@@ -52,7 +45,8 @@ export class DurableWriter implements StoreWriter {
   readonly #queue: CommitQueue;
   readonly #durableLog: ByteLog;
   readonly #schedule: SnapshotSchedule;
-  readonly #compacts: boolean;
+  readonly #retention: LogRetention;
+  readonly readOlder: StoreWriter['readOlder'];
   readonly #restores = new SerialQueue();
   /** Snapshots, restores and erasures of the log: one at a time. */
   readonly #logWork = new SerialQueue();
@@ -61,13 +55,15 @@ export class DurableWriter implements StoreWriter {
   #saving: Snapshot | undefined;
   #closed: Promise<void> | undefined;
 
-  constructor({ parts, queue, durableLog, appendedLog, schedule, compacts }: DurableWriterParts) {
+  constructor({ parts, archive, queue, durableLog, appendedLog, schedule, plan }: DurableWriterParts) {
     this.#parts = parts;
     this.#queue = queue;
     this.#durableLog = durableLog;
     this.#appendedLog = appendedLog;
     this.#schedule = schedule;
-    this.#compacts = compacts;
+    this.#retention = new LogRetention({ parts, archive, log: durableLog, plan });
+    this.readOlder = (last) => archive.readOlder(last);
+    archive.whenStable = () => this.#logWork.whenIdle();
     parts.feed.add(new ClockCheck(parts));
     parts.writes.syncs = durableLog.syncs;
     queue.onAppended = (batches, bytes) => this.#appended(batches, bytes);
@@ -141,17 +137,14 @@ export class DurableWriter implements StoreWriter {
     return result;
   }
 
-  readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
-    const durableLog = this.#durableLog;
-    if (durableLog.floor > 1) return undefined;
-    const { settings, engine, metadata } = this.#parts;
-    const today = currentSchema({ ...settings, definitions: engine.definitions });
-    return decodeBatches(logReadOptions(settings, durableLog, today, metadata), durableLog.read(1, last));
+  /** Call before the first append. */
+  async markLog(): Promise<void> {
+    await this.#retention.markLog();
   }
 
-  /** Resolves when the snapshots, restores and erasures that have begun are over. */
-  async whenLogIsIdle(): Promise<void> {
-    await this.#logWork.whenIdle();
+  /** Call when the store is open: starts the work on the log in the background. */
+  start(): void {
+    this.#retention.start((work) => this.#logWork.run(work));
   }
 
   async saveSnapshot(): Promise<number> {
@@ -206,11 +199,7 @@ export class DurableWriter implements StoreWriter {
       snapshot.close();
       if (this.#saving === snapshot) this.#saving = undefined;
     }
-    await shelf.prune(snapshot.offset, SNAPSHOTS_KEPT);
-    if (!this.#compacts) return snapshot.offset;
-    // Batches go only when enough snapshots have them: with fewer, the log itself is the fallback.
-    const oldest = (await shelf.list())[SNAPSHOTS_KEPT - 1] ?? 0;
-    await this.#durableLog.compact(Math.min(this.#parts.log.floor, this.#parts.retention.oldestUnread, oldest + 1));
+    await this.#retention.afterSnapshot(snapshot.offset);
     return snapshot.offset;
   }
 
@@ -253,6 +242,7 @@ export class DurableWriter implements StoreWriter {
   /** Starts a snapshot if one is due. */
   #appended(batches: number, bytes: number): void {
     this.#schedule.count(batches, bytes);
+    this.#retention.onAppended(batches, bytes);
     if (!this.#schedule.isDue || this.#logWork.size > 0 || this.#closed !== undefined) return;
     this.saveSnapshot().catch((error: unknown) => this.#parts.settings.onError(error));
   }

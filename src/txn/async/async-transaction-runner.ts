@@ -1,5 +1,8 @@
+import type { ScannedStream } from '../../log/archive.js';
 import { MemoirError, show } from '../../platform/errors.js';
+import { slicedPacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
+import { runSteps } from '../../platform/steps.js';
 import { TimeSlice } from '../../platform/time-slices.js';
 import { LogMoved } from '../../log/blocks/block.js';
 import type { Feed } from '../../log/memory/feed.js';
@@ -43,6 +46,7 @@ interface Call {
   taken: number;
   /** The call's `meta` must not bring back what these have erased. */
   readonly erased: ErasuresSince;
+  readonly scanned: Map<string, ScannedStream>;
 }
 
 type Outcome = { readonly conflict: ReadConflict } | { readonly conflict?: undefined; readonly committed: unknown };
@@ -72,16 +76,30 @@ export class AsyncTransactionRunner {
     if (typeof body !== 'function')
       throw new MemoirError('OptionInvalid', `the body of a transaction must be a function, got ${show(body)}`);
     const options = resolveOptions(given, this.#parts.pinnedBytesMax);
-    const call: Call = { body, options, taken: 0, erased: this.#parts.erasures.fromNow() };
+    const call: Call = { body, options, taken: 0, erased: this.#parts.erasures.fromNow(), scanned: new Map() };
     const { times, firstMs } = options.retry;
     for (let runs = 1; ; runs++) {
-      const outcome = await settled(this.#attempt(call));
+      const outcome = await this.#attemptWithOldEvents(call);
       if (outcome.conflict === undefined) return outcome.committed;
       if (runs > times) throw outOfRuns(outcome.conflict, runs);
       // Random waits keep transactions that conflict from meeting again: 'full jitter' in
       // https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/
       const longest = Math.min(firstMs * 2 ** (runs - 1), Math.max(firstMs, WAIT_MAX_MS));
       await platform.wait(longest * seededRandom(platform.lineage())(), options.signal);
+    }
+  }
+
+  /** Runs the body again after reading old events for it. That is no conflict, and does not count as a retry. */
+  async #attemptWithOldEvents(call: Call): Promise<Outcome> {
+    for (;;) {
+      const outcome = await settled(this.#attempt(call));
+      const name = outcome.conflict?.missingStream;
+      if (name === undefined) return outcome;
+      const { signal } = call.options;
+      const pacer = slicedPacer(platform, () => {
+        if (signal?.aborted === true) throw abortedError(signal);
+      });
+      call.scanned.set(name, await runSteps(this.#parts.retained.archive!.scanStream(name, pacer)));
     }
   }
 
@@ -100,6 +118,7 @@ export class AsyncTransactionRunner {
       parts: this.#parts,
       id,
       meta,
+      scanned: call.scanned,
       takeId: (...given) => this.#takeId(call, ...given),
     });
     const stopWatching = this.#open.add(tx, call.options);

@@ -1,12 +1,15 @@
-import { MemoirError } from '../../platform/errors.js';
+import type { ScannedStream } from '../../log/archive.js';
+import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import type { AnyEvent, Meta } from '../../log/batch.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
+import { LoggedStream } from '../../log/streams/event-stream.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
 import { ReadSet } from '../../projections/queries/read-set.js';
 import { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import { Engine } from '../../projections/tables/engine.js';
+import type { OpenStream } from '../emitted-events.js';
 import { seededRandom } from '../seeded-random.js';
 import { STREAMS_TABLE, type ReadRow } from '../stream-state/stream-tables.js';
 import type { TransactionStream } from '../stream-state/transaction-stream.js';
@@ -26,6 +29,8 @@ export interface AsyncTransactionStart {
   readonly parts: TransactionRunnerParts & { readonly log: MemoryLog };
   readonly id: string | undefined;
   readonly meta: Meta;
+  /** The old events that earlier runs have asked for, by stream, if the log cannot be read synchronously. */
+  readonly scanned: ReadonlyMap<string, ScannedStream>;
   /** Takes the next number of a sequence, at once and for good. */
   readonly takeId: (name: string, options: unknown) => number;
 }
@@ -202,17 +207,29 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     return this.#ownWrites().tx.stream(name);
   }
 
+  /** If the log cannot be read synchronously, a run that needs old events ends, and the next one gets them. */
+  #withOldEvents(stream: LoggedStream): LoggedStream {
+    const { name } = stream;
+    const onMissing = (): never => {
+      const what = `old events of the stream ${show(name)} were needed`;
+      throw this.giveUp({ what, fields: { stream: name }, missingStream: name });
+    };
+    LoggedStream.useScan(stream, { found: this.#start.scanned.get(name), onMissing });
+    return stream;
+  }
+
   #ownWrites(): OwnWrites {
     return (this.#own ??= this.#createOwnWrites());
   }
 
   #createOwnWrites(): OwnWrites {
     const { parts, id, meta } = this.#start;
-    const { engine, limits, events: definitions, openStream, streamState, development, clock, committer } = parts;
+    const { engine, limits, events: definitions, streamState, development, clock, committer } = parts;
     const own = new Engine(new Map());
     own.references = engine.references;
     own.begin();
     const rows: ReadRow = (name, key) => this.table(name, true).get(name === STREAMS_TABLE ? key[0] : key);
+    const openStream: OpenStream = (...given) => this.#withOldEvents(parts.openStream(...given));
     const events = { definitions, openStream, streamState, rows, metadata: { streams: this.#streams } };
     const at = Math.max(Math.trunc(clock()), committer.lastAt);
     const { lineage, offset } = this;

@@ -5,4 +5,6 @@ export interface ReadConflict {
   /** A sentence without a full stop. */
   readonly what: string;
   readonly fields: ErrorFields;
+  /** Set if nothing has changed, but the body needs old events of this stream, which have to be read first. */
+  readonly missingStream?: string;
 }

@@ -1,3 +1,4 @@
+import type { RetainedLog } from '../../log/retained-log.js';
 import { Cancellation, type Abort } from '../../platform/abort.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -34,6 +35,7 @@ export interface CommitQueueParts {
   readonly appendSync?: ((body: Uint8Array, schema: WrittenSchema) => boolean) | undefined;
   /** The log that readers see. It gets a batch once the batch is durable. */
   readonly log: MemoryLog;
+  readonly retained: RetainedLog;
   readonly feed: Feed;
   readonly retention: Retention;
   /** The metadata of the durable batches. */
@@ -109,7 +111,7 @@ export class CommitQueue implements Committer {
   }
 
   find(offset: number): AnyBatch | undefined {
-    const { log } = this.#parts;
+    const { retained: log } = this.#parts;
     return offset > log.head ? this.#pending[offset - log.head - 1]?.batch : log.find(offset);
   }
 

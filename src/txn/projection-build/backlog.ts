@@ -1,5 +1,5 @@
 import type { AnyBatch } from '../../log/batch.js';
-import type { Log } from '../../log/log.js';
+import type { ReadOnlyLog } from '../../log/log.js';
 import type { FoldBatch } from './fold-retry.js';
 
 /** Undefined when a step of work is done; or how long to wait before its next attempt, in ms. */
@@ -24,11 +24,11 @@ export const EMPTY_BACKLOG: Backlog = { head: 0, at: -Infinity, left: 0, readLog
 /** For projections that are built from the log: every batch, in order. */
 export class BatchBacklog implements Backlog {
   readonly #fold: FoldBatch;
-  readonly #log: Log;
+  readonly #log: ReadOnlyLog;
   head = 0;
   at = -Infinity;
 
-  constructor(fold: FoldBatch, log: Log) {
+  constructor(fold: FoldBatch, log: ReadOnlyLog) {
     this.#fold = fold;
     this.#log = log;
   }

@@ -1,6 +1,6 @@
+import type { RetainedLog } from '../../log/retained-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../../log/batch.js';
-import type { Log } from '../../log/log.js';
 import { compactedError } from '../../log/position.js';
 import type { Abort } from '../../platform/abort.js';
 import { inSlices, fairScheduler, TimeSlice, type Scheduler } from '../../platform/time-slices.js';
@@ -39,7 +39,7 @@ const SLICE_GROWTH = 4;
 
 /** What a projection is built from, and how. */
 export interface OnlineBuildPlan {
-  readonly log: Log;
+  readonly log: RetainedLog;
   readonly views: ViewFactory;
   readonly tables: ReadonlyMap<string, TableState>;
   /** Throws if the store is closed. */
@@ -114,7 +114,7 @@ export class OnlineBuild {
     if (this.state.definition.from === 'rows') return this.#readRows();
     const backlog = new BatchBacklog(this.#fold, log);
     this.#backlog = backlog;
-    if (log.floor === 1) return;
+    if (log.windowFloor === 1) return;
     const batches = older();
     if (batches === undefined) {
       const start = this.#plan.loadState?.();

@@ -34,14 +34,30 @@ export class ProjectionGaps {
 
   /** Records the schema of the batches from an offset on, in the order of their offsets. */
   addSchema(written: StoreSchema, today: CurrentSchema, offset: number): void {
-    const missing = this.#projections.filter(
-      (one) => !derivedTablesOf(one, this.#projections).every((table) => canReadTable(written, today, table)),
-    );
-    this.#missing = missing.map(({ name }) => name);
+    this.#missing = this.#missingIn(written, today);
     // What came before the oldest batch is unknown, so the gap may be longer.
     for (const name of this.#missing) this.open(name, this.#isFirst ? 0 : offset);
     this.#isFirst = false;
     this.addMigrations({ written, today }, offset);
+  }
+
+  /** The same for a single batch before those that were recorded: it and all earlier states may lack tables. */
+  addOlderSchema(written: StoreSchema, today: CurrentSchema, offset: number): void {
+    for (const name of this.#missingIn(written, today)) {
+      const others = this.#gaps.get(name)?.filter(({ to }) => to > offset) ?? [];
+      if (others[0]?.from !== 0) this.#gaps.set(name, [{ from: 0, to: offset }, ...others]);
+    }
+  }
+
+  #missingIn(written: StoreSchema, today: CurrentSchema): readonly string[] {
+    return this.#projections
+      .filter((one) => !derivedTablesOf(one, this.#projections).every((table) => canReadTable(written, today, table)))
+      .map(({ name }) => name);
+  }
+
+  /** True if the present schema has the tables of a projection again, and no batch so far has rebuilt them. */
+  get awaitsRebuild(): boolean {
+    return this.#projections.some(({ name }) => this.isOpen(name) && !this.#missing.includes(name));
   }
 
   /** Records whether the input of the states from an offset on is migrated when it is read. */

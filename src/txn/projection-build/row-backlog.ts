@@ -1,6 +1,6 @@
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
-import type { Log } from '../../log/log.js';
+import type { ReadOnlyLog } from '../../log/log.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { PinnedView } from '../../projections/queries/view.js';
 import type { Backlog, Step } from './backlog.js';
@@ -16,7 +16,7 @@ type Tables = ReadonlyMap<string, TableState>;
  */
 export class RowBacklog implements Backlog {
   readonly #fold: FoldBatch;
-  readonly #log: Log;
+  readonly #log: ReadOnlyLog;
   readonly #sources: readonly string[];
   /** The number of sources that have been read, and the last key read of the next one. */
   #read = 0;
@@ -26,7 +26,7 @@ export class RowBacklog implements Backlog {
   head: number;
   at: number;
 
-  constructor(fold: FoldBatch, log: Log, sources: readonly string[]) {
+  constructor(fold: FoldBatch, log: ReadOnlyLog, sources: readonly string[]) {
     this.#fold = fold;
     this.#log = log;
     this.#sources = sources;

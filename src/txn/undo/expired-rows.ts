@@ -1,8 +1,10 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
-import type { Log } from '../../log/log.js';
+import type { RetainedLog } from '../../log/retained-log.js';
 import { rowId } from '../../log/streams/net-changes.js';
+import { SYNC } from '../../platform/pacer.js';
+import { runStepsNow } from '../../platform/steps.js';
 import type { Retention } from '../../projections/history/retention.js';
 import { historyOf } from '../../projections/history/row-history.js';
 import type { Engine } from '../../projections/tables/engine.js';
@@ -14,7 +16,7 @@ import { referencesFrom, rowsDeletedByExpiry } from './expired-changes.js';
 /** What knows how a row was deleted. */
 export interface DeletionParts {
   readonly engine: Engine;
-  readonly log: Log;
+  readonly retained: RetainedLog;
   readonly committer: Committer;
   readonly retention: Retention;
 }
@@ -73,11 +75,12 @@ function canExpireWithOthers(engine: Engine, name: string): boolean {
 }
 
 /** The newest batch that has changed a missing row, which it has deleted. */
-function deletionOf({ log, committer, retention }: DeletionParts, table: TableState, key: Key): AnyBatch | undefined {
+function deletionOf(parts: DeletionParts, table: TableState, key: Key): AnyBatch | undefined {
+  const { retained, committer } = parts;
   const pending = [...committer.pendingBatches].findLast(({ changes }) => changes.some((one) => isOf(one, table, key)));
   if (pending !== undefined) return pending;
-  const last = historyOf(table, key, log, retention).at(-1);
-  return last && log.find(last.offset);
+  const last = runStepsNow(historyOf(parts, { table, key }, { from: retained.floor, to: retained.head }, SYNC)).at(-1);
+  return last && retained.find(last.offset);
 }
 
 function isOf(change: AnyChange, table: TableState, key: Key): boolean {

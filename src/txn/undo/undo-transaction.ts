@@ -1,9 +1,12 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
+import type { BatchToUndo } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { handOutBatch } from '../../log/hand-out.js';
-import type { Log } from '../../log/log.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
+import type { RetainedLog } from '../../log/retained-log.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { SYNC } from '../../platform/pacer.js';
+import { runStepsNow } from '../../platform/steps.js';
 import type { Committer } from '../commit/committer.js';
 import type { StoreMetadata } from '../metadata/store-metadata.js';
 import type { Erasures } from '../erasures.js';
@@ -22,7 +25,7 @@ export interface AnyUndoOptions extends Omit<AnyTransactOptions, 'evenEmpty'> {
 }
 
 export interface UndoParts {
-  readonly log: Log;
+  readonly retained: RetainedLog;
   readonly committer: Committer;
   readonly erasures: Erasures;
   /** Metadata of the batches in the log. */
@@ -49,12 +52,14 @@ type Compensate = (tx: PublicTransaction, batch: AnyBatch) => unknown;
 /**
  * The transaction that undoes a batch. Its `meta` names that batch as `undoes`.
  *
+ * @param read the batch, if it cannot be read synchronously
  * @throws `OptionInvalid`, `OffsetInvalid`, `LineageChanged`
  */
 export function undoTransaction(
   parts: UndoParts,
   point: number | Position | ChosenBatch,
   given: AnyUndoOptions,
+  read?: BatchToUndo,
 ): UndoTransaction {
   checkOptions('undo', given, ['meta', 'id', 'expect', 'compensate']);
   const { compensate, meta = {}, ...options } = given;
@@ -63,14 +68,15 @@ export function undoTransaction(
       'OptionInvalid',
       `compensate must be a function of tx and the batch, got ${show(compensate)}`,
     );
-  let undoes = point instanceof ChosenBatch ? 0 : offsetOf(parts.log, point);
+  let undoes = point instanceof ChosenBatch ? 0 : offsetOf(parts.retained, point);
   return {
     body: (tx) => {
-      const batch = parts.erasures.scrubbed(readBatch(parts, undoes));
+      const { batch: stored, isPartial } = read ?? readBatch(parts, undoes);
+      const batch = parts.erasures.scrubbed(stored);
       if (batch.events.length > 0 && compensate === undefined) throw eventsError(batch);
       const truncated = compensate === undefined ? truncatedStream(batch.changes) : undefined;
       if (truncated !== undefined) throw truncationError(undoes, truncated);
-      if (parts.metadata.partial.has(undoes)) throw partialError(undoes);
+      if (isPartial) throw partialError(undoes);
       const { projector, settings } = parts;
       // The tables of projections are folded from the restored rows. What was sent cannot be taken back.
       const isDerived = (table: string): boolean =>
@@ -104,11 +110,11 @@ export function undoTransaction(
   };
 }
 
-function readBatch({ log, committer }: UndoParts, offset: number): AnyBatch {
-  if (offset > committer.head) throw inFutureError({ floor: log.floor, head: committer.head }, offset);
-  const batch = committer.find(offset);
-  if (batch === undefined) throw compactedError(log, offset);
-  return batch;
+function readBatch({ retained, committer, metadata }: UndoParts, offset: number): BatchToUndo {
+  if (offset > committer.head) throw inFutureError({ floor: retained.floor, head: committer.head }, offset);
+  if (offset < retained.floor) throw compactedError(retained, offset);
+  if (offset < retained.memory.floor) return runStepsNow(retained.archive!.batchToUndo(offset, SYNC));
+  return { batch: committer.find(offset)!, isPartial: metadata.partial.has(offset) };
 }
 
 function partialError(offset: number): MemoirError {

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { definitionOf } from '../../../src/codecs/definitions/table.js';
 import { createStore, table, type StoreOptions } from '../../../src/index.js';
 import { MemoryLog } from '../../../src/log/memory/memory-log.js';
+import { RetainedLog } from '../../../src/log/retained-log.js';
 import { Subscribers } from '../../../src/log/streams/subscribers.js';
 import { Engine } from '../../../src/projections/tables/engine.js';
 import { Retention } from '../../../src/projections/history/retention.js';
@@ -210,6 +211,7 @@ describe('the cost of stats', () => {
       ...{ engine, log, retention, reconstruction, subscribers: new Subscribers(), writes: new WriteMetrics() },
       committer: { counts: new CommitCounts(), pendingBytes: 0 },
       liveQueries: { size: 0, runs: 0 },
+      retained: new RetainedLog(log),
     });
     for (const undo of restore) undo();
     expect(counted['tasks']).toMatchObject({ rows, past: rows / 10, indexes: { byTag: { entries: rows * 2 } } });

@@ -3,8 +3,9 @@ import { isAbsolute, relative } from 'node:path';
 import { MemoirError } from '../../../platform/errors.js';
 import { readRange, removeIfExists, temporaryName, writeAll } from '../files/atomic-write.js';
 import { toMemoirError } from '../files/file-errors.js';
-import { segmentsIn, snapshotName } from '../files/file-names.js';
+import { indexesIn, segmentsIn, snapshotName } from '../files/file-names.js';
 import type { FileLogSettings } from '../file-log-settings.js';
+import { removeFaultyIndexes } from '../indexes/verify-indexes.js';
 import { openFileLog } from '../open-file-log.js';
 import { hasCode, listIfExists, type Disk } from '../host/disk.js';
 import { logFilesOf } from '../recovery/log-reset.js';
@@ -54,6 +55,7 @@ export async function copyLog(settings: FileLogSettings, from: string, to: strin
         'copy it then';
       throw new MemoirError('Damaged', message, { file: from, cause: copy.warning });
     }
+    await removeFaultyIndexes(disk, partial);
     const report = await verifyFileLog(host, partial, codecs);
     const fault = report.files.find((file) => file.fault !== undefined);
     if (!report.isWhole) throw new Error(`${fault?.file ?? 'its end'} is damaged: ${fault?.fault?.message ?? ''}`);
@@ -89,7 +91,8 @@ function inOriginal(error: unknown, copy: string, from: string): unknown {
 /** Returns false if the writer has removed files that the copy needs, or replaced them by others. */
 async function copyFiles(disk: Disk, from: string, to: string): Promise<boolean> {
   const marker = await readShutdownMarker(disk, from);
-  const { segments, snapshots, start } = logFilesOf(await disk.list(from), marker);
+  const names = await disk.list(from);
+  const { segments, snapshots, start } = logFilesOf(names, marker);
   try {
     const contents = await contentsId(disk, from);
     if (contents === undefined) return false;
@@ -98,6 +101,8 @@ async function copyFiles(disk: Disk, from: string, to: string): Promise<boolean>
     const states: number[] = [];
     for (const [offset, name] of snapshots.toReversed())
       if (await copyIfExists(disk, `${from}/${name}`, `${to}/${snapshotName(offset)}`)) states.push(offset);
+    // So do the indexes. Opening the copy removes those that do not match.
+    for (const [, name] of indexesIn(names)) await copyIfExists(disk, `${from}/${name}`, `${to}/${name}`);
     let copied = 0;
     for (const [, name] of segments.toReversed()) {
       if (!(await copyIfExists(disk, `${from}/${name}`, `${to}/${name}`))) break;

@@ -5,8 +5,8 @@ import type { LogChange, RewrittenFiles, WrittenSchema } from '../../byte-log.js
 import { offsetOfBody, readFrame, writeFrame, type Frame } from '../../format/frame.js';
 import { removeIfExists, writeAtomically } from '../files/atomic-write.js';
 import { damagedError } from '../files/file-errors.js';
-import type { DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
+import { removeIndexes } from '../indexes/folder-indexes.js';
 import { endFormat1 } from '../recovery/end-format-1.js';
 import { commitReplacement, ERASED, replacementFolder, setAsideIn } from '../recovery/replacement-files.js';
 import { writeShutdownMarker } from '../recovery/shutdown-marker.js';
@@ -19,11 +19,11 @@ import {
   type FsyncPolicy,
   type SegmentHeader,
 } from '../segments/segment-header.js';
-import { SegmentReader, type SegmentBlock } from '../segments/segment-reader.js';
+import { blocksOf, type SegmentBlock } from '../segments/segment-reader.js';
 import { encodeGroup } from '../segments/segment-writer.js';
 import { Segment } from '../segments/segment.js';
 import type { FileSnapshotStore } from '../snapshots/file-snapshot-store.js';
-import { sealedSchema } from './sealed-schema.js';
+import { sealed } from './sealed-schema.js';
 
 /** A larger segment is not written again while others wait, only to add an entry to it. */
 const CONTINUED_BYTES_MAX = 2 ** 20;
@@ -45,6 +45,7 @@ export interface AppendedEntry {
   readonly policy: FsyncPolicy;
   /** The entry before. */
   readonly last: EntryRef;
+  readonly isKept: boolean;
   readonly segmentBytes: number;
   /** The names of files that the log no longer needs. */
   readonly obsolete: readonly string[];
@@ -123,7 +124,15 @@ export class FolderRewrite {
     if (newest === undefined || newest.header.format === '1') await endFormat1(disk, dir, entry);
     this.isCommitted = true;
     await commitReplacement(disk, dir, this.#token);
-    return { segments: [...this.#done.values()], files: { rewritten: this.#files, removed } };
+    // If the process dies first, the next writer finds that they do not match, and removes them.
+    removed.push(
+      ...(await removeIndexes(
+        disk,
+        dir,
+        made.filter((segment) => all.includes(segment)),
+      )),
+    );
+    return { segments: made, files: { rewritten: this.#files, removed } };
   }
 
   /** Removes what was written. If that fails, the next process that opens the log does it. */
@@ -189,10 +198,10 @@ export class FolderRewrite {
   }
 
   async #addSegment(entry: AppendedEntry): Promise<void> {
-    const { lineage, policy, schema, last } = entry;
+    const { lineage, policy, schema, last, isKept } = entry;
     const base = last.offset + 1;
     const previous = last.digest;
-    const fields = { base, previous, lineage, policy, schema, format: SALTED_FORMAT, erasure: base, isKept: false };
+    const fields = { base, previous, lineage, policy, schema, format: SALTED_FORMAT, erasure: base, isKept };
     const made = new Segment(this.#headerFor({ ...fields, bytes: previous, syncMarker: previous }, base));
     const block = this.#append(made, entry);
     await this.#write(made.name, [made.header.bytes, block]);
@@ -206,13 +215,13 @@ export class FolderRewrite {
       previous: this.#lastBefore(old.base)?.digest ?? old.previous,
       erasure,
       isKept: old.isKept || old.format === '1',
-      schema: { ...old.schema, avro: sealedSchema(old.schema.avro) },
+      schema: sealed(old.schema),
     });
   }
 
-  #continues(old: SegmentHeader, { schema, lineage, policy }: AppendedEntry): boolean {
-    const present = { ...old, format: SALTED_FORMAT, isKept: old.isKept || old.format === '1' };
-    return canContinue(present, { format: SALTED_FORMAT, schema, lineage, policy, isKept: false });
+  #continues(old: SegmentHeader, { schema, lineage, policy, isKept }: AppendedEntry): boolean {
+    const next = { format: SALTED_FORMAT, schema: sealed(schema), lineage, policy, isKept };
+    return canContinue(this.#headerFor(old, old.erasure), next);
   }
 
   /** Finds the entries of a block that change. */
@@ -259,9 +268,4 @@ export class FolderRewrite {
     made.extend(made.size + block.length, last);
     return block;
   }
-}
-
-async function* blocksOf(file: DiskFile, { header, size }: Segment): AsyncGenerator<SegmentBlock, void, undefined> {
-  const reader = new SegmentReader(file, header.syncMarker, header.bytes.length, size);
-  for (let block; (block = reader.next()) !== undefined || (await reader.fill());) if (block !== undefined) yield block;
 }

@@ -1,9 +1,18 @@
 import { isPlainObject } from '../../../codecs/values/plain-data.js';
+import type { WrittenSchema } from '../../byte-log.js';
 
 const SEAL = { name: 'seal', type: { type: 'fixed', name: 'memoir.Seal', size: 16 } };
 
-/** The Avro schema of entries with a seal, given that of entries without or with one. */
-export function sealedSchema(avro: string): string {
+/** Each append asks for the schema of its entries. */
+const known = new WeakMap<WrittenSchema, WrittenSchema>();
+
+/** The schema of entries with a seal, given that of entries without or with one. */
+export function sealed(schema: WrittenSchema): WrittenSchema {
+  if (!known.has(schema)) known.set(schema, { ...schema, avro: sealedSchema(schema.avro) });
+  return known.get(schema)!;
+}
+
+function sealedSchema(avro: string): string {
   const schema: unknown = JSON.parse(avro);
   if (!isPlainObject(schema) || !Array.isArray(schema['fields'])) return avro;
   const fields = schema['fields'] as readonly { readonly name: string }[];

@@ -11,6 +11,11 @@ export function segmentName(base: number): string {
   return `log-${padded(base)}.avro`;
 }
 
+/** @param isMigrated true for the index of the keys that migration steps give to rows */
+export function indexName(base: number, isMigrated: boolean): string {
+  return `index-${padded(base)}${isMigrated ? '.migrated' : ''}`;
+}
+
 export function snapshotName(offset: number): string {
   return `snapshot-${padded(offset)}.avro`;
 }
@@ -26,12 +31,10 @@ export function resetSnapshotsIn(names: readonly string[]): readonly string[] {
 
 /** The names of memoir's temporary files; other programs may use the same suffix. */
 export function temporaryFilesIn(names: readonly string[]): readonly string[] {
-  return names.filter(
-    (name) =>
-      /^(?:(?:log|snapshot)-\d{16}\.avro|clean|consumers|begin-[0-9a-f]{32}\.avro)(?:\.[0-9a-f]{8})?\.tmp$/.test(
-        name,
-      ) || /^lock-[0-9a-f]{32}\.tmp$/.test(name),
-  );
+  const finalName =
+    /(?:log|snapshot)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|clean|consumers|begin-[0-9a-f]{32}\.avro/;
+  const temporary = new RegExp(String.raw`^(?:(?:${finalName.source})(?:\.[0-9a-f]{8})?|lock-[0-9a-f]{32})\.tmp$`);
+  return names.filter((name) => temporary.test(name));
 }
 
 /** The names of segments with their first offsets, oldest first. */
@@ -42,6 +45,11 @@ export function segmentsIn(names: readonly string[]): readonly (readonly [offset
 /** The names of snapshots with their offsets, oldest first. */
 export function snapshotsIn(names: readonly string[]): readonly (readonly [offset: number, name: string])[] {
   return numbered(names, /^snapshot-(\d{16})\.avro$/);
+}
+
+/** The names of indexes with the first offsets of their segments, oldest first. */
+export function indexesIn(names: readonly string[]): readonly (readonly [offset: number, name: string])[] {
+  return numbered(names, /^index-(\d{16})(?:\.migrated)?$/);
 }
 
 function padded(offset: number): string {

@@ -15,6 +15,7 @@ export function countingDisk(disk: Disk, onRead: (bytes: number) => void): Disk 
     ...(disk.blocking && { blocking: disk.blocking }),
     ...(disk.identity && { identity: (path) => disk.identity!(path) }),
     ...(disk.exists && { exists: (path) => disk.exists!(path) }),
+    ...(disk.space && { space: (path: string) => disk.space!(path) }),
   };
 }
 

@@ -32,11 +32,13 @@ export interface Disk {
   identity?(path: string): Promise<FileIdentity>;
   /** Whether a file exists; false if that is unknown. Returns no promise, because each append calls it. */
   exists?(path: string): boolean;
-  /** The same files without promises, for stores that are opened with `sync: true`. */
+  /** The bytes of the file system of a folder that this process can still write, and all of them. */
+  space?(path: string): Promise<{ readonly free: number; readonly total: number }>;
+  /** The same files without promises: for `sync: true`, and to read old batches synchronously. */
   readonly blocking?: SyncDisk;
 }
 
-/** The operations of `Disk` that appends need: they return when they are done, and throw what those reject with. */
+/** Some operations of `Disk`: they return when they are done, and throw what those reject with. */
 export interface SyncDisk {
   open(path: string, how: 'read' | 'change' | 'create', writeThrough?: boolean): SyncDiskFile;
   rename(from: string, to: string): void;
@@ -44,6 +46,8 @@ export interface SyncDisk {
   syncDir(path: string): void;
   identity(path: string): FileIdentity;
   exists(path: string): boolean;
+  /** Without it, synchronous reads of old states find no checkpoints. */
+  list?(path: string): readonly string[];
 }
 
 /** A `DiskFile` without promises. */

@@ -8,6 +8,7 @@ import {
   realpath,
   rename,
   rmdir,
+  statfs,
   unlink,
   type FileHandle,
 } from 'node:fs/promises';
@@ -61,6 +62,11 @@ export const nodeDisk: Disk = {
   // The system has the answer in memory, so it takes 3 µs, instead of 50 µs through the thread pool of Node.
   identity: (path) => new Promise((found) => found(nodeSyncDisk.identity(path))),
   exists: (path) => nodeSyncDisk.exists(path),
+  async space(path) {
+    // `bavail` leaves out the blocks that are reserved for root: see statfs(2).
+    const { bavail, blocks, bsize } = await statfs(path);
+    return { free: bavail * bsize, total: blocks * bsize };
+  },
   async syncDir(path) {
     // Windows cannot sync a folder, and persists names without it
     if (process.platform === 'win32') return;

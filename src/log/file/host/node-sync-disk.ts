@@ -7,6 +7,7 @@ import {
   fsyncSync,
   ftruncateSync,
   openSync,
+  readdirSync,
   readlinkSync,
   readSync,
   renameSync,
@@ -49,6 +50,7 @@ export const nodeSyncDisk: SyncDisk = {
     return { bytes: Number(size), inode: String(ino), bornAt: Number(birthtimeMs), changedAt: Number(ctimeMs) };
   },
   exists: (path) => existsSync(path),
+  list: (path) => readdirSync(path),
 };
 
 /** Whether an open file is found at a path. On Linux, /proc has its path, or says that it was removed: see proc(5). */

@@ -38,6 +38,7 @@ export function fencedDisk(disk: Disk, lock: WriterLock): Disk {
     ...(disk.blocking !== undefined && { blocking: fencedSyncDisk(disk.blocking, lock) }),
     ...(disk.identity !== undefined && { identity: (path: string) => disk.identity!(path) }),
     ...(disk.exists !== undefined && { exists: (path: string) => disk.exists!(path) }),
+    ...(disk.space && { space: (path: string) => disk.space!(path) }),
   };
 }
 

@@ -1,6 +1,7 @@
 import { MemoirError } from '../../../platform/errors.js';
 import { equalBytes, NO_DIGEST } from '../../format/frame.js';
 import { lineageAfterCrash } from '../../lineage.js';
+import { FolderIndexes } from '../indexes/folder-indexes.js';
 import type { EntryRef } from '../segments/hash-chain.js';
 import { finishReset } from './log-reset.js';
 import { readShutdownMarker, writeShutdownMarker, type ShutdownMarker } from './shutdown-marker.js';
@@ -10,7 +11,7 @@ import { SHUTDOWN_MARKER, segmentsIn } from '../files/file-names.js';
 import type { Host } from '../host/host.js';
 import { readSegmentHeader, type SegmentHeader } from '../segments/segment-header.js';
 import { SegmentError } from '../segments/segment-reader.js';
-import { Segment } from '../segments/segment.js';
+import { Segment, type SegmentExtent } from '../segments/segment.js';
 import type { FoundFolder } from '../lock/lock-record.js';
 import { finishReplacement } from './replacement-files.js';
 import { checkFreeSpace, recoverTornWrite } from './torn-write.js';
@@ -25,7 +26,7 @@ export interface RecoveredLog {
 }
 
 /**
- * Reads and verifies a whole log, and makes it durable.
+ * Verifies a log, and makes it durable. Entries that an index covers are verified when they are read.
  *
  * @returns undefined for a copy that lacks files or entries, because the original changed while it was copied
  * @throws `Damaged`, `FormatUnknown`
@@ -42,7 +43,9 @@ export async function recoverLog(
   await finishReset(disk, dir, marker);
   const segments: Segment[] = [];
   const start = marker?.isReset === true ? marker : undefined;
-  const found = segmentsIn(await disk.list(dir));
+  const names = await disk.list(dir);
+  const found = segmentsIn(names);
+  const indexes = await FolderIndexes.read(disk, dir, names);
   for (const [i, [base, name]] of found.entries()) {
     const last = i === found.length - 1;
     const previous = segments.at(-1)?.last ?? start;
@@ -57,18 +60,14 @@ export async function recoverLog(
       const mayBeTorn = last && (marker === undefined || isCopy);
       if (last && hasSilentWriter) await copyTail(host, dir, file, segment, { mayBeTorn, isCopy });
       else if (mayBeTorn) await rewriteTail(host, file, file, segment, { mayBeTorn, isCopy });
-      else if (await segment.scan(file, await file.size(), host.digest)) {
-        // Before anything is changed: what follows damage may be needed for a repair.
-        if (!isCopy) await checkFreeSpace(file, segment, await file.size());
-        await file.truncate(segment.size);
-        await file.sync();
-      }
+      else await readSealed(host, file, segment, isCopy ? undefined : indexes.headOf(segment)?.extent, isCopy);
     } catch (error) {
       throw damagedError(error, `${dir}/${name}`, (segments.at(-1)?.last.offset ?? offset - 1) + 1);
     } finally {
       await file.close();
     }
   }
+  await indexes.removeOthers(disk, dir, names, segments);
   // the files found may never have been synced
   if (marker === undefined) await disk.syncDir(dir);
   const last = segments.at(-1)?.last ?? start ?? { offset: 0, digest: NO_DIGEST };
@@ -78,6 +77,23 @@ export async function recoverLog(
     return await withLineage(host, dir, { segments, last }, undefined, isCopy);
   }
   return await withLineage(host, dir, { segments, last }, marker, isCopy);
+}
+
+/** Verifies a segment whose writer has completed it. @param indexed the blocks that need not be read again */
+async function readSealed(
+  host: Host,
+  file: DiskFile,
+  segment: Segment,
+  indexed: SegmentExtent | undefined,
+  isCopy: boolean,
+): Promise<void> {
+  const size = await file.size();
+  if (indexed !== undefined) segment.skip(indexed);
+  if (!(await segment.scan(file, size, host.digest))) return;
+  // Before anything is changed: what follows damage may be needed for a repair.
+  if (!isCopy) await checkFreeSpace(file, segment, size);
+  await file.truncate(segment.size);
+  await file.sync();
 }
 
 /**

@@ -1,10 +1,13 @@
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
+import { removeIndexes } from '../indexes/folder-indexes.js';
+import { removeFaultyIndexes } from '../indexes/verify-indexes.js';
+import { NewerFormatError, readSegmentHeader } from '../segments/segment-header.js';
 import { correctTimes } from './correct-times.js';
 import { asideFolder, finishReplacement } from '../recovery/replacement-files.js';
 import { finishReset } from '../recovery/log-reset.js';
 import { readShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-marker.js';
-import { toMemoirError } from '../files/file-errors.js';
-import { resetSnapshotsIn } from '../files/file-names.js';
+import { damagedError, toMemoirError } from '../files/file-errors.js';
+import { resetSnapshotsIn, segmentsIn } from '../files/file-names.js';
 import type { FileReport, IntactSegment } from './file-report.js';
 import type { Host } from '../host/host.js';
 import { fencedDisk } from '../lock/fenced-disk.js';
@@ -46,6 +49,8 @@ export async function repairFileLog(
       const fenced = { ...host, disk: fencedDisk(host.disk, lock) };
       const repaired = await repairLocked(fenced, dir, codecs);
       if (latest === undefined) return repaired;
+      // Their segments are about to be replaced.
+      await removeIndexes(fenced.disk, dir, []);
       // The original files of both repairs go to the same folder.
       const token = repaired.aside?.slice(-32) ?? host.token();
       const names = await correctTimes(fenced, dir, codecs, latest.getTime(), token);
@@ -69,7 +74,9 @@ export async function repairLocked(
 ): Promise<LogRepair> {
   const { disk } = host;
   await finishReplacement(disk, dir);
+  await refuseNewerFormat(disk, dir);
   const { report: before } = await inspectLog(host, dir, codecs, needsState);
+  await removeFaultyIndexes(disk, dir);
   if (before.isWhole) return { before, after: before, dropped: [] };
   await removeTemporaryFiles(disk, dir, await disk.list(dir));
   const old = await readShutdownMarker(disk, dir).catch(() => 'unreadable' as const);
@@ -104,12 +111,27 @@ export async function repairLocked(
     else await writeTruncated(host, dir, part);
     await disk.syncDir(dir);
   }
+  await removeFaultyIndexes(disk, dir);
   return {
     before,
     after: await verifyFileLog(host, dir, codecs),
     dropped,
     ...(dropped.length > 0 && { aside }),
   };
+}
+
+/** A segment of a newer format is not damaged, and must not be dropped. @throws `FormatUnknown` */
+async function refuseNewerFormat(disk: Host['disk'], dir: string): Promise<void> {
+  for (const [base, name] of segmentsIn(await disk.list(dir))) {
+    const file = await disk.open(`${dir}/${name}`, 'read');
+    try {
+      await readSegmentHeader(file, await file.size());
+    } catch (error) {
+      if (error instanceof NewerFormatError) throw damagedError(error, `${dir}/${name}`, base);
+    } finally {
+      await file.close();
+    }
+  }
 }
 
 /** True for a file that is kept: a segment of the range, or a valid snapshot with no gap to it. */

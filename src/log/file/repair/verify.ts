@@ -1,5 +1,6 @@
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { equalBytes } from '../../format/frame.js';
+import { verifyIndexes, type IndexReport } from '../indexes/verify-indexes.js';
 import { logFilesOf, type LogFiles } from '../recovery/log-reset.js';
 import { readShutdownMarker } from '../recovery/shutdown-marker.js';
 import { unreadableError } from '../files/file-errors.js';
@@ -30,6 +31,8 @@ export interface LogReport {
   readonly lost?: { readonly from: number; readonly to: number };
   /** Segments, then snapshots, oldest first. */
   readonly files: readonly FileReport[];
+  /** The index files, if there are any. They are derived from the segments, so `isWhole` does not depend on them. */
+  readonly indexes?: readonly IndexReport[];
 }
 
 export interface InspectedLog {
@@ -41,7 +44,9 @@ export interface InspectedLog {
 
 /** Verifies a whole log without changing it. */
 export async function verifyFileLog(host: Host, dir: string, codecs: readonly ByteCodec[]): Promise<LogReport> {
-  return (await inspectLog(host, dir, codecs)).report;
+  const { report } = await inspectLog(host, dir, codecs);
+  const indexes = await verifyIndexes(host.disk, dir, await host.disk.list(dir));
+  return indexes.length === 0 ? report : { ...report, indexes };
 }
 
 /**

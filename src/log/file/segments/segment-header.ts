@@ -24,7 +24,7 @@ export interface SegmentHeaderFields {
   readonly schema: WrittenSchema;
   /** The newest entry whose append has erased values from the log; 0 if there is none. */
   readonly erasure: number;
-  /** True for entries from format 1, whose versions kept the whole log by default. */
+  /** True if the log retains all entries unless it is told otherwise. */
   readonly isKept: boolean;
 }
 
@@ -76,9 +76,10 @@ export function canContinue(present: SharedFields, next: SharedFields): boolean 
     present.format === next.format &&
     present.lineage === next.lineage &&
     present.policy === next.policy &&
-    // The Avro schema of format 1 lacks generated ids.
     present.isKept === next.isKept &&
-    present.schema.fingerprint === next.schema.fingerprint
+    present.schema.fingerprint === next.schema.fingerprint &&
+    // The Avro schema of entries that were written in format 1 lacks generated ids.
+    present.schema.avro === next.schema.avro
   );
 }
 
@@ -88,6 +89,14 @@ export type Salt = () => Uint8Array;
 /** The salt for the entries of a segment; undefined if its format has none. */
 export function saltFor({ format }: Pick<SegmentHeader, 'format'>, host: Host): Salt | undefined {
   return format === SALTED_FORMAT ? () => parseDigest(host.token()) : undefined;
+}
+
+/** An intact header of a format that this version does not know. */
+export class NewerFormatError extends ValueError {
+  constructor(format: string) {
+    const known = FORMATS.join(', ');
+    super('FormatUnknown', `has format ${format}, but this version of memoir reads formats ${known}; use a newer one`);
+  }
 }
 
 /** Reads a segment's header. @throws a `ValueError`: `FormatUnknown`, `Damaged` */
@@ -100,7 +109,7 @@ export async function readSegmentHeader(file: DiskFile, size: number): Promise<S
     if (bytes.length < MAGIC_BYTES || bytes.subarray(0, MAGIC_BYTES).every((byte) => byte === 0))
       throw new SegmentError('has lost its header', 0);
     try {
-      return parseHeader(bytes);
+      return parseSegmentHeader(bytes);
     } catch (error) {
       if (count >= size || count >= HEADER_BYTES_MAX || !(error instanceof ValueError) || error.code !== 'Damaged')
         throw error;
@@ -109,18 +118,14 @@ export async function readSegmentHeader(file: DiskFile, size: number): Promise<S
 }
 
 /** Parses a header. Verifies it by encoding it again, since the sync marker is derived from the content. */
-function parseHeader(bytes: Uint8Array): SegmentHeader {
+export function parseSegmentHeader(bytes: Uint8Array): SegmentHeader {
   const reader = new ByteReader(bytes);
   const { schema, notes, isChanged } = readHead(reader);
   if (isChanged) throw new SegmentError('has a damaged header', 0);
   if (notes.get('memoir.kind') !== 'log')
     throw new ValueError('FormatUnknown', 'is an Avro file, but not a segment of a log');
   const format = notes.get('memoir.format') ?? '';
-  if (!FORMATS.includes(format))
-    throw new ValueError(
-      'FormatUnknown',
-      `has format ${format}, but this version of memoir reads formats ${FORMATS.join(', ')}; use a newer one`,
-    );
+  if (!FORMATS.includes(format)) throw new NewerFormatError(format);
   const base = Number(notes.get('memoir.base'));
   const fsync = notes.get('memoir.fsync');
   const head = encodeSegmentHeader({

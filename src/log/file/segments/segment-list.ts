@@ -2,7 +2,9 @@ import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../../platform/errors.js';
 import type { Entry } from '../../byte-log.js';
 import { readFrame, type Frame } from '../../format/frame.js';
+import type { SchemaRange } from '../../indexed-log.js';
 import { compactedError, inFutureError } from '../../position.js';
+import { segmentsIn } from '../files/file-names.js';
 import { forEachFrame } from './hash-chain.js';
 import { damagedError, unreadableError } from '../files/file-errors.js';
 import { hasCode, type Disk, type DiskFile } from '../host/disk.js';
@@ -23,6 +25,8 @@ export class SegmentList {
   /** Settles when the files of the segments are not being replaced. */
   #replacing: Promise<unknown> = Promise.resolve();
   readonly #refresh: () => Promise<void>;
+  /** Called when segments were removed from the list, or replaced by others. */
+  onRemoved: () => void = () => undefined;
 
   /** @param refresh if another process may remove segments: brings the list up to date */
   constructor(
@@ -43,6 +47,7 @@ export class SegmentList {
   resetTo(offset: number): void {
     this.#segments = [];
     this.#after = offset;
+    this.onRemoved();
   }
 
   get newest(): Segment | undefined {
@@ -55,6 +60,26 @@ export class SegmentList {
 
   get head(): number {
     return this.newest?.last.offset ?? this.#after;
+  }
+
+  /** The newest entry whose append has erased values from the log; 0 if there is none. */
+  get erasure(): number {
+    return this.newest?.header.erasure ?? 0;
+  }
+
+  get schemas(): readonly SchemaRange[] {
+    const filled = this.#segments.filter(({ base, last }) => last.offset >= base);
+    return filled.map(({ base, last, header }) => ({ from: base, to: last.offset, schema: header.schema }));
+  }
+
+  /** The floor, if the folder has these files: another process may have removed segments. */
+  floorOf(names: readonly string[]): number {
+    return Math.max(this.floor, segmentsIn(names)[0]?.[0] ?? 0);
+  }
+
+  /** The segment of an entry, which must not be below the floor. */
+  segmentOf(offset: number): Segment {
+    return this.#segments.findLast(({ base }) => base <= offset)!;
   }
 
   /** True if the newest segment is large enough to start another one: there are never many small ones. */
@@ -72,12 +97,14 @@ export class SegmentList {
     const replaced = work();
     this.#replacing = replaced.catch(() => undefined);
     this.#segments = [...(await replaced)];
+    this.onRemoved();
   }
 
   /** Adds a segment. Replaces the newest one if that is empty and has the same name. */
   add(segment: Segment): void {
-    if (this.newest?.name === segment.name) this.#segments.pop();
-    this.#segments.push(segment);
+    const isReplaced = this.newest?.name === segment.name;
+    this.#segments.splice(this.#segments.length - Number(isReplaced), 1, segment);
+    if (isReplaced) this.onRemoved();
   }
 
   /** The oldest segment if all its entries are before an offset, unless it is the newest. */
@@ -88,6 +115,7 @@ export class SegmentList {
 
   removeOldest(): void {
     this.#segments.shift();
+    this.onRemoved();
   }
 
   /** The entries between two offsets, inclusive. @throws `OffsetCompacted`, `OffsetInFuture`, `Damaged` */
@@ -97,7 +125,7 @@ export class SegmentList {
     while (offset <= Math.min(to, this.head)) {
       await this.#replacing;
       if (offset < this.floor) throw compactedError(this, offset);
-      const segment = this.#segments.findLast((one) => one.base <= offset)!;
+      const segment = this.segmentOf(offset);
       const end = Math.min(to, segment.last.offset);
       offset = yield* this.#readSegment(segment, offset, end);
     }
@@ -110,7 +138,8 @@ export class SegmentList {
     const file = await this.#open(path, from);
     let next = from;
     try {
-      const reader = new SegmentReader(file, segment.header.syncMarker, segment.seekPosition(from), segment.size);
+      const range = segment.rangeOf(from, to);
+      const reader = new SegmentReader(file, segment.header.syncMarker, range.from, range.to);
       while (next <= to) {
         const block = reader.next();
         if (block === undefined) {

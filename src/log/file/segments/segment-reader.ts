@@ -126,3 +126,15 @@ export class SegmentReader {
     }
   }
 }
+
+/** The blocks of a segment, one after the other. */
+export async function* blocksOf(
+  file: DiskFile,
+  {
+    header,
+    size,
+  }: { readonly header: { readonly bytes: Uint8Array; readonly syncMarker: Uint8Array }; readonly size: number },
+): AsyncGenerator<SegmentBlock, void, undefined> {
+  const reader = new SegmentReader(file, header.syncMarker, header.bytes.length, size);
+  for (let block; (block = reader.next()) !== undefined || (await reader.fill());) if (block !== undefined) yield block;
+}

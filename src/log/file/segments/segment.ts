@@ -1,4 +1,5 @@
 import type { Digest } from '../../format/frame.js';
+import { pairsUpTo, spanOf, type EntrySpan } from './entry-positions.js';
 import { HashChain, type EntryRef } from './hash-chain.js';
 import type { DiskFile } from '../host/disk.js';
 import { segmentName } from '../files/file-names.js';
@@ -8,6 +9,15 @@ import { SegmentReader } from './segment-reader.js';
 /** The distance between index entries, in bytes: more entries cost memory, fewer cost reading. */
 const INDEX_INTERVAL_BYTES = 2 ** 18;
 
+/** The first blocks of a segment. */
+export interface SegmentExtent {
+  /** The position after them. */
+  readonly size: number;
+  readonly last: EntryRef;
+  /** A sparse index of them: first entry, position, first entry, position … */
+  readonly blocks: readonly number[];
+}
+
 /** A file of the log and the entries in it, which are only added at its end. */
 export class Segment {
   readonly name: string;
@@ -16,7 +26,7 @@ export class Segment {
   #size: number;
   #last: EntryRef;
   /** A sparse index of blocks: first entry, position, first entry, position … */
-  readonly #index: number[] = [];
+  #index: number[] = [];
 
   constructor(head: SegmentHeader) {
     this.name = segmentName(head.base);
@@ -46,16 +56,41 @@ export class Segment {
     this.#last = { offset: last.offset, digest: last.digest };
   }
 
-  /** The position of a block that holds an entry, or of an earlier one. */
-  seekPosition(offset: number): number {
-    let low = 0;
-    let high = this.#index.length / 2;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#index[2 * middle]! <= offset) low = middle + 1;
-      else high = middle;
-    }
-    return low === 0 ? this.header.bytes.length : this.#index[2 * low - 1]!;
+  /** Adds blocks that were verified before, without reading them. The segment must be empty. */
+  skip({ size, last, blocks }: SegmentExtent): void {
+    this.#size = size;
+    this.#last = last;
+    this.#index = [...blocks];
+  }
+
+  /** The sparse index of the blocks that begin at or before an entry. */
+  blocksUpTo(offset: number): readonly number[] {
+    return this.#index.slice(0, 2 * pairsUpTo(this.#index, offset));
+  }
+
+  /** The range of whole blocks that holds the entries between two offsets. */
+  rangeOf(first: number, last: number): { readonly from: number; readonly to: number } {
+    const from = this.#index[2 * pairsUpTo(this.#index, first) - 1] ?? this.header.bytes.length;
+    return { from, to: this.#index[2 * pairsUpTo(this.#index, last) + 1] ?? this.#size };
+  }
+
+  /** As `rangeOf`, but of a limited size, and from the sync marker before the first block on. */
+  spanOf(first: number, last: number): EntrySpan {
+    const { offset, from, to } = spanOf(this.#index, first, last, this.#size);
+    return { offset, from: from - this.header.syncMarker.length, to };
+  }
+
+  /** The size of the entries from an offset on, estimated from their number. */
+  bytesFrom(offset: number): number {
+    const { offset: last } = this.#last;
+    if (offset <= this.base) return this.#size;
+    return offset > last ? 0 : Math.round((this.#size * (last + 1 - offset)) / (last + 1 - this.base));
+  }
+
+  /** The last entry of the first indexed block that ends at or after a position. */
+  offsetAt(position: number): number {
+    const at = this.#index.findIndex((value, i) => i % 2 === 1 && value >= position);
+    return at < 0 ? this.#last.offset : this.#index[at - 1]! - 1;
   }
 
   /**

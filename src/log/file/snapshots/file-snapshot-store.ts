@@ -62,7 +62,16 @@ export class FileSnapshotStore implements SnapshotStore {
 
   async prune(before: number, keep: number): Promise<void> {
     const old = (await this.#kept()).slice(keep).filter(([offset]) => offset < before);
-    for (const [, name] of old) this.#pruned.add(name);
+    await this.remove(old.map(([offset]) => offset));
+  }
+
+  async sizeOf(offset: number): Promise<number> {
+    const identity = await this.#disk.identity?.(this.pathOf(offset)).catch(() => undefined);
+    return identity?.bytes ?? (await this.open(offset)).length;
+  }
+
+  async remove(offsets: readonly number[]): Promise<void> {
+    for (const offset of offsets) this.#pruned.add(snapshotName(offset));
     try {
       const names = [...this.#pruned].toSorted();
       for (const name of await removeObsolete(this.#disk, this.#dir, names)) this.#pruned.delete(name);
@@ -131,12 +140,10 @@ async function readSnapshotFile(disk: Disk, path: string, offset: number): Promi
     throw unreadableError(path, cause);
   });
   if (bytes !== undefined) return bytes;
-  throw new MemoirError(
-    'OffsetInvalid',
-    `there is no snapshot at offset ${offset}; \`list\` returns the existing ones`,
-    {
-      file: path,
-      offset,
-    },
-  );
+  throw missingSnapshotError(path, offset);
+}
+
+export function missingSnapshotError(file: string, offset: number): MemoirError {
+  const message = `there is no snapshot at offset ${offset}; \`list\` returns the existing ones`;
+  return new MemoirError('OffsetInvalid', message, { file, offset });
 }

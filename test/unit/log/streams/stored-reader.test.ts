@@ -112,7 +112,7 @@ describe('streams that begin before the batches in memory', () => {
     await expect(items.next()).rejects.toMatchObject({ code: 'StoreClosed', offset: 4 });
   });
 
-  it('close their files when they end, and when the store is closed', async () => {
+  it('keep no file open while they wait', async () => {
     const { disk } = nodeHost();
     const files = new Set<object>();
     const openFile: typeof disk.open = async (...given) => {
@@ -125,13 +125,13 @@ describe('streams that begin before the batches in memory', () => {
     const before = files.size;
     const [ended, abandoned] = [store.follow({ from: 1 }), store.follow({ from: 1 })];
     await Promise.all([ended.next(), abandoned.next()]);
-    expect(files.size).toBe(before + 2);
+    expect(files.size).toBe(before);
     await ended.return!();
     await firstValueFrom(store.changes({ from: 1 }));
     await new Promise((resolve) => {
       const consumer: { close(): void } = store.consume(() => resolve(consumer.close()), { from: 1, policy: 'latest' });
     });
-    await vi.waitFor(() => expect(files.size).toBe(before + 1));
+    await vi.waitFor(() => expect(files.size).toBe(before));
     await store.close();
     await vi.waitFor(() => expect(files.size).toBe(0));
   });

@@ -12,7 +12,7 @@ afterEach(() => expect(errors.splice(0)).toEqual([]));
 
 const openOn = async (blocks: BlockStore, handler: Handler, options: Partial<SharedLogOptions> = {}) => {
   const log = sharedLog(() => Promise.resolve(blocks), { name: 'test', takeoverMs: 120, ...options });
-  const store = await openStore({ tables, events, effects: [mailsTo(handler)], log, onError });
+  const store = await openStore({ tables, events, effects: [mailsTo(handler)], log, retain: 'all', onError });
   onTestFinished(() => store.close());
   return store;
 };

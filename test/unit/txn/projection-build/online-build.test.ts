@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
+import { RetainedLog } from '../../../../src/log/retained-log.js';
 import { Engine } from '../../../../src/projections/tables/engine.js';
 import { createStore, projection, table } from '../../../../src/index.js';
 import { MemoryLog } from '../../../../src/log/memory/memory-log.js';
@@ -36,7 +37,13 @@ function buildOf(writes: (ms: number) => number): { readonly build: OnlineBuild;
   write(BATCHES_BEFORE);
   let since = 0;
   const plan: OnlineBuildPlan = {
-    ...{ log, views: undefined as never, tables: new Map(), guard: () => {}, older: () => undefined },
+    ...{
+      log: new RetainedLog(log),
+      views: undefined as never,
+      tables: new Map(),
+      guard: () => {},
+      older: () => undefined,
+    },
     ...{ bytesSince: () => 0, roundBytes: 1, sliceMs: 8 },
     forbidTransactions(work) {
       time.ms++;

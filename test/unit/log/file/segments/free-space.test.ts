@@ -186,7 +186,7 @@ describe('after a power cut, free space', () => {
   it('ends a copy, whose end may have been copied later', async () => {
     const made = await opened(20);
     const before = made.disk.bytesOf(PATH);
-    await append(made.log, 3);
+    await append(made.log, 2);
     const after = made.disk.bytesOf(PATH);
     expect(after).toHaveLength(before.length);
     const first = after.findIndex((byte, i) => byte !== before[i]);

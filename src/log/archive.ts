@@ -1,0 +1,89 @@
+import type { Key } from '../codecs/keys/key.js';
+import type { Pacer } from '../platform/pacer.js';
+import type { Steps } from '../platform/steps.js';
+import type { AnyBatch } from './batch.js';
+import type { DiskSpace } from './indexed-log.js';
+import type { EventLocation } from './memory/stream-index.js';
+
+/** Reads batches in any order. It reads ahead while they are consecutive, forwards or backwards. */
+export interface BatchReader {
+  /** @throws `OffsetCompacted`, `Damaged`, `SchemaIncompatible`, `FormatUnknown` */
+  at(offset: number): Steps<AnyBatch>;
+  timeOf(offset: number): Steps<number>;
+}
+
+/** Two offsets, inclusive. */
+export interface OffsetRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** A batch whose rows have the fields that the definitions lack. */
+export interface BatchToUndo {
+  readonly batch: AnyBatch;
+  /** True if it also changed tables that they lack. */
+  readonly isPartial: boolean;
+}
+
+/** The location of an event, with its batch. */
+export interface FoundEvent extends EventLocation {
+  readonly batch: AnyBatch;
+}
+
+/** The events of one stream whose batches are no longer in memory. */
+export interface ArchivedStream {
+  /** The first event from a position up to `last`. */
+  atOrAfter(position: number, last: number): FoundEvent | undefined;
+  atOrBefore(position: number): FoundEvent | undefined;
+  /** The position of the oldest event, if it is at most `last`. */
+  firstPosition(last: number): number | undefined;
+}
+
+/** The events of a stream that a search of the log has found. */
+export interface ScannedStream extends ArchivedStream {
+  /** The newest batch that was searched. */
+  readonly to: number;
+  /** The `version` of the archive at that time. */
+  readonly version: number;
+}
+
+/** The batches and older snapshots in a log outside the process, converted to the current schema when they are read. */
+export interface Archive {
+  /** The oldest batch that may be read. */
+  readonly floor: number;
+  /** True if it can be read without promises. */
+  readonly isSync: boolean;
+  /** Increases when batches that were read may have been replaced, by an erasure or a restore. */
+  readonly version: number;
+  /** The oldest batch that would be in memory if opening the store had loaded all that `keep` allows. */
+  readonly windowFloor: number;
+  /** As far as they are known. */
+  readonly sizes: { readonly bytes?: number; readonly disk?: DiskSpace };
+  reader(pacer: Pacer): BatchReader;
+  batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo>;
+  /** The batches that may change a row, ascending; undefined if the log has no index. */
+  offsetsOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<readonly number[] | undefined>;
+  /** Undefined if the log has no index. */
+  stream(name: string): ArchivedStream | undefined;
+  /** Searches the batches for the events of a stream. */
+  scanStream(name: string, pacer: Pacer): Steps<ScannedStream>;
+  /** The offsets of the snapshots. */
+  snapshots(pacer: Pacer): Steps<readonly number[]>;
+  /** The bytes of a snapshot, with a verified checksum. @throws `OffsetInvalid`, `Damaged`, `FormatUnknown` */
+  snapshot(offset: number, pacer: Pacer): Steps<Uint8Array>;
+  /** Call before the state at an offset is read: finds out whether it has the tables of all projections. */
+  inspectState(offset: number, pacer: Pacer): Steps<void>;
+  /** Drops what it has cached. Call when values were erased from the log. */
+  forget(): void;
+}
+
+/** The events of a stream in a batch. */
+export function eventsIn(batch: AnyBatch, name: string): FoundEvent[] {
+  const { offset, events } = batch;
+  const found: FoundEvent[] = [];
+  for (let indexInBatch = 0; indexInBatch < events.length; indexInBatch++) {
+    const { stream, position } = events[indexInBatch]!;
+    if (stream === name) found.push({ position: position!, offset, indexInBatch, batch });
+  }
+  return found;
+}

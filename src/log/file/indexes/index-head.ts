@@ -1,0 +1,99 @@
+import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
+import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
+import { crc32c } from '../../../codecs/bytes/crc32c.js';
+import { ValueError } from '../../../codecs/bytes/value-error.js';
+import { DIGEST_BYTES, equalBytes } from '../../format/frame.js';
+import type { SegmentExtent } from '../segments/segment.js';
+import type { OpenFiles } from './open-files.js';
+
+/** `MIX1`, in the byte order of the machine, as the arrays of the file are. */
+const MAGIC = new Uint8Array(Uint32Array.of(0x3158494d).buffer);
+/** The magic number, and the length of the head. */
+const PREFIX_BYTES = 8;
+const CRC_BYTES = 4;
+const FIRST_READ_BYTES = 2 ** 12;
+const HEAD_BYTES_MAX = 2 ** 24;
+
+/** The end of a block: `previous` and `crc` of its last entry, and the sync marker, which is a hash of the header. */
+export const TAIL_BYTES = 36;
+
+/** The beginning of an index file; docs/format.md describes it. */
+export interface IndexHead {
+  /** The newest erasure of the log. One can change a segment without changing its size or its digests. */
+  readonly erasure: number;
+  /** The `id` of the source of the keys. */
+  readonly source: string;
+  /** The part of the segment that is indexed, and its last bytes. */
+  readonly extent: SegmentExtent;
+  readonly tail: Uint8Array;
+  /** The number of pairs of an offset and a position, and their checksum. */
+  readonly positions: number;
+  readonly positionsCrc: number;
+  /** The number of pairs of a key and an entry, and the checksum of the directory of their pages. */
+  readonly postings: number;
+  readonly directoryCrc: number;
+}
+
+export interface StoredHead extends IndexHead {
+  /** Its length in the file. */
+  readonly bytes: number;
+}
+
+/** Encodes a head. Its length does not depend on `erasure`, which can thus be changed in place. */
+export function encodeHead(head: IndexHead): Uint8Array {
+  const { size, last, blocks } = head.extent;
+  const fields = new ByteWriter();
+  fields.double(head.erasure);
+  fields.string(head.source);
+  for (const bytes of [last.digest, head.tail]) fields.fixed(bytes);
+  for (const crc of [head.positionsCrc, head.directoryCrc]) fields.uint32(crc);
+  for (const count of [head.positions, head.postings, size, last.offset, blocks.length]) fields.long(count);
+  for (const number of blocks) fields.long(number);
+  const to = new ByteWriter();
+  to.fixed(MAGIC);
+  to.uint32(PREFIX_BYTES + fields.at + CRC_BYTES);
+  to.fixed(fields.since(0));
+  to.uint32(crc32c(to.bytes, 0, to.at));
+  return to.since(0);
+}
+
+/** Reads the head of an index file. @throws a `ValueError` `Damaged`, and the errors of the disk */
+export function readHead(files: OpenFiles, name: string): StoredHead {
+  let bytes = files.read(name, 0, FIRST_READ_BYTES);
+  const prefix = new ByteReader(bytes);
+  const length = equalBytes(prefix.fixed(MAGIC.length), MAGIC) ? prefix.uint32() : 0;
+  if (length < PREFIX_BYTES + CRC_BYTES || length > HEAD_BYTES_MAX) throw new ValueError('Damaged', 'has no head');
+  if (length > bytes.length) bytes = files.read(name, 0, length);
+  if (new ByteReader(bytes, length - CRC_BYTES).uint32() !== crc32c(bytes, 0, length - CRC_BYTES))
+    throw new ValueError('Damaged', 'has a head with a wrong checksum');
+  return { ...decodeFields(new ByteReader(bytes, PREFIX_BYTES)), bytes: length };
+}
+
+function decodeFields(from: ByteReader): IndexHead {
+  const [erasure, source] = [from.double(), from.string()];
+  const [digest, tail] = [from.fixed(DIGEST_BYTES).slice(), from.fixed(TAIL_BYTES).slice()];
+  const [positionsCrc, directoryCrc] = [from.uint32(), from.uint32()];
+  const [positions, postings, size, offset] = [from.long(), from.long(), from.long(), from.long()];
+  const blocks = Array.from({ length: from.count() }, () => from.long());
+  const extent = { size, last: { offset, digest }, blocks };
+  return { erasure, source, extent, tail, positions, positionsCrc, postings, directoryCrc };
+}
+
+/**
+ * The head of an index, if it describes the present content of its segment. The digests of entries form a chain, so the
+ * last bytes tell whether all earlier ones are the same, unless an erasure has replaced some.
+ *
+ * @param erasure the newest erasure of the log
+ * @returns undefined if the file is missing, damaged or of other content
+ */
+export function matchingHead(files: OpenFiles, name: string, segment: string, erasure: number): StoredHead | undefined {
+  try {
+    const head = readHead(files, name);
+    const { size } = head.extent;
+    if (head.erasure >= erasure && equalBytes(files.read(segment, size - TAIL_BYTES, size), head.tail)) return head;
+  } catch {
+    // The segment is read instead, which reports faults of its own.
+  }
+  files.forget(name);
+  return undefined;
+}

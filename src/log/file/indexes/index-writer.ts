@@ -1,0 +1,200 @@
+import { slicedPacer, type Pacer } from '../../../platform/pacer.js';
+import { platform } from '../../../platform/platform.js';
+import { SerialQueue } from '../../../platform/serial-queue.js';
+import { runSteps } from '../../../platform/steps.js';
+import { removeIfExists, writeAll, writeAtomically } from '../files/atomic-write.js';
+import { damagedError, refusedError } from '../files/file-errors.js';
+import type { Segment } from '../segments/segment.js';
+import { encodeHead } from './index-head.js';
+import { IndexedSegments, type IndexedSegmentsParts } from './indexed-segments.js';
+import type { SegmentIndex } from './segment-index.js';
+
+/** New entries are indexed after this many bytes, while the store still has their batches as objects. */
+const INDEX_AFTER_BYTES = 2 ** 17;
+
+/**
+ * The index of the newest segment is saved when this many bytes are missing in it, and this share of those that it has:
+ * the whole file is written again.
+ */
+const SAVE_AFTER_BYTES = 2 ** 22;
+const SAVE_AFTER_SHARE = 1 / 16;
+
+/** The same when the log is closed, and the most bytes that are indexed then. */
+const CLOSING_BYTES_MIN = 2 ** 18;
+const CLOSING_BYTES_MAX = 2 ** 23;
+
+export interface IndexWriterParts extends IndexedSegmentsParts {
+  /** Makes the entries durable: an index must not have more than a crash leaves. */
+  readonly syncLog: () => Promise<void>;
+}
+
+/** Builds and saves the indexes of a folder in the background. */
+export class IndexWriter {
+  readonly segments: IndexedSegments;
+  readonly #parts: IndexWriterParts;
+  /** Index files are written, and segments replaced, one after the other. */
+  readonly #queue = new SerialQueue();
+  /** Segments that need no more work, or cannot be indexed. */
+  #done = new WeakSet<Segment>();
+  /** The newest segment when the work last began, and its size then. */
+  #seen: { readonly segment: Segment | undefined; readonly size: number } = { segment: undefined, size: 0 };
+  #hasBegun = false;
+  #isDue = false;
+  #isRunning = false;
+  #isClosed = false;
+
+  constructor(parts: IndexWriterParts) {
+    this.#parts = parts;
+    this.segments = new IndexedSegments(parts);
+    this.segments.onDamage = () => {
+      this.#done = new WeakSet();
+      this.#start();
+    };
+  }
+
+  /** Call when the store is open. If opening fails, nothing has been written. */
+  begin(): void {
+    this.#hasBegun = true;
+    this.#start();
+  }
+
+  /** Call after each append. */
+  onAppend(): void {
+    const { newest } = this.#parts.list;
+    if (newest !== this.#seen.segment || newest!.size >= this.#seen.size + INDEX_AFTER_BYTES) this.#start();
+  }
+
+  /** Runs work that replaces or removes segments. Meanwhile, no index file is written. */
+  async during<A>(work: () => Promise<A>): Promise<A> {
+    try {
+      return await this.#queue.run(work);
+    } finally {
+      this.#start();
+    }
+  }
+
+  /** Runs an erasure as `during` does, and records it in the indexes of the segments that it leaves unchanged. */
+  async erasing<A>(work: () => Promise<A>): Promise<A> {
+    const { list } = this.#parts;
+    return this.during(async () => {
+      // Afterwards, their files would not be accepted.
+      const before = new Map(list.all.map((segment) => [segment, this.#indexesOf(segment)]));
+      const result = await work();
+      for (const index of list.all.flatMap((segment) => before.get(segment) ?? [])) await this.#recordErasure(index);
+      return result;
+    });
+  }
+
+  /** Ends the work. @param saves true to save what a short time allows, so that the log opens faster */
+  async close(saves: boolean): Promise<void> {
+    this.#isClosed = true;
+    await this.#queue.whenIdle();
+    if (saves && this.#hasBegun) await this.#saveAtClose();
+    this.segments.files.close();
+  }
+
+  #start(): void {
+    const { newest } = this.#parts.list;
+    this.#seen = { segment: newest, size: newest?.size ?? 0 };
+    this.#isDue = this.#hasBegun && newest !== undefined;
+    if (this.#isDue && !this.#isRunning && !this.#isClosed) void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    await platform.idle();
+    const pacer = slicedPacer({ elapsed: platform.elapsed, pause: platform.idle }, () => {
+      if (this.#isClosed) throw new Error('the log is closed');
+    });
+    while (this.#isDue) {
+      this.#isDue = false;
+      for (const segment of this.#unfinished()) {
+        if (this.#isClosed) return;
+        await this.#update(segment, pacer).catch(async (error: unknown) => {
+          if (!this.#isClosed) await this.#giveUp(segment, error);
+        });
+      }
+    }
+    this.#isRunning = false;
+  }
+
+  /** The segments that may need work, newest first: their entries are the most likely to be read. */
+  #unfinished(): readonly Segment[] {
+    return this.#parts.list.all.filter((segment) => !this.#done.has(segment)).reverse();
+  }
+
+  #indexesOf(segment: Segment): readonly SegmentIndex[] {
+    const { written, migrated } = this.segments.of(segment);
+    return migrated === undefined ? [written] : [written, migrated];
+  }
+
+  async #update(segment: Segment, pacer: Pacer): Promise<void> {
+    const isSealed = segment !== this.#parts.list.newest;
+    const unsavedMin = isSealed ? 1 : Math.max(SAVE_AFTER_BYTES, segment.size * SAVE_AFTER_SHARE);
+    const indexes = this.#indexesOf(segment);
+    for (const index of indexes) {
+      await runSteps(index.indexUpTo(segment.last.offset, pacer));
+      if (index.unsavedBytes >= unsavedMin) await this.#save(segment, index, pacer);
+    }
+    if (isSealed && indexes.every(({ unsavedBytes }) => unsavedBytes === 0)) this.#done.add(segment);
+  }
+
+  async #save(segment: Segment, index: SegmentIndex, pacer: Pacer, isClosing = false): Promise<void> {
+    const { host, dir, list, syncLog } = this.#parts;
+    const { erasure } = list;
+    const chunks = await runSteps(index.encode(pacer));
+    await this.#queue.run(async () => {
+      const isOutdated = erasure !== list.erasure || !list.all.includes(segment) || this.#isClosed !== isClosing;
+      if (chunks === undefined || isOutdated) return;
+      if (segment === list.newest) await syncLog();
+      await writeAtomically(host.disk, dir, index.name, chunks).catch((cause: unknown) => {
+        throw refusedError(`cannot write ${dir}/${index.name}, so reading old batches is slower`, cause);
+      });
+      index.onSaved();
+    });
+  }
+
+  async #saveAtClose(): Promise<void> {
+    const pacer = slicedPacer(platform);
+    let left = CLOSING_BYTES_MAX;
+    for (const segment of this.#unfinished()) {
+      const unsavedMin = segment === this.#parts.list.newest ? CLOSING_BYTES_MIN : 1;
+      try {
+        for (const index of this.#indexesOf(segment)) {
+          if (left <= 0 || index.unsavedBytes < unsavedMin) continue;
+          const { unindexedBytes } = index;
+          const last = segment.offsetAt(segment.size - unindexedBytes + left);
+          await runSteps(index.indexUpTo(last, pacer));
+          left -= unindexedBytes;
+          await this.#save(segment, index, pacer, true);
+        }
+      } catch (error) {
+        return await this.#giveUp(segment, error);
+      }
+    }
+  }
+
+  /** Reports a failure, unless the segment was removed or replaced while it was read. Readers index it themselves. */
+  async #giveUp(segment: Segment, error: unknown): Promise<void> {
+    const { dir, list, indexer } = this.#parts;
+    this.#done.add(segment);
+    await this.#queue.whenIdle();
+    if (list.all.includes(segment)) indexer.onError(damagedError(error, `${dir}/${segment.name}`, segment.base));
+  }
+
+  /** If this fails, the index is built again when the log is next opened. */
+  async #recordErasure({ name, head }: SegmentIndex): Promise<void> {
+    const { host, dir, list } = this.#parts;
+    if (head === undefined) return;
+    try {
+      const file = await host.disk.open(`${dir}/${name}`, 'change');
+      try {
+        await writeAll(file, encodeHead({ ...head, erasure: list.erasure }), 0);
+      } finally {
+        await file.close();
+      }
+    } catch {
+      await removeIfExists(host.disk, `${dir}/${name}`).catch(() => undefined);
+    }
+  }
+}

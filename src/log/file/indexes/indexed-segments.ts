@@ -1,0 +1,165 @@
+import { ValueError } from '../../../codecs/bytes/value-error.js';
+import type { Pacer } from '../../../platform/pacer.js';
+import { runStepsNow, type Steps } from '../../../platform/steps.js';
+import type { Entry } from '../../byte-log.js';
+import type { IndexedLog, Indexer, KeySearch, KeySource } from '../../indexed-log.js';
+import { compactedError } from '../../position.js';
+import { damagedError, unreadableError } from '../files/file-errors.js';
+import { indexName, snapshotName, snapshotsIn } from '../files/file-names.js';
+import { hasCode, type SyncDisk } from '../host/disk.js';
+import type { Host } from '../host/host.js';
+import { framesIn } from '../segments/entry-positions.js';
+import type { SegmentList } from '../segments/segment-list.js';
+import type { Segment } from '../segments/segment.js';
+import { missingSnapshotError } from '../snapshots/file-snapshot-store.js';
+import { OpenFiles } from './open-files.js';
+import { rescanSegment } from './rescan-segment.js';
+import { SegmentIndex } from './segment-index.js';
+
+/** The most memory that indexes take between two searches, in bytes. */
+const CACHED_BYTES_MAX = 2 ** 26;
+
+export interface IndexedSegmentsParts {
+  readonly host: Host;
+  readonly disk: SyncDisk;
+  readonly dir: string;
+  readonly list: SegmentList;
+  readonly indexer: Indexer;
+}
+
+/** A segment as its file is now, with its indexes. */
+export interface IndexedSegment {
+  readonly segment: Segment;
+  readonly written: SegmentIndex;
+  /** Undefined if no migration step applies to its entries. */
+  readonly migrated: SegmentIndex | undefined;
+}
+
+/** Reads the segments of a folder synchronously, with the help of their indexes. */
+export class IndexedSegments implements IndexedLog {
+  readonly files: OpenFiles;
+  readonly #parts: IndexedSegmentsParts;
+  /** By the segments of the list. */
+  readonly #known = new WeakMap<Segment, IndexedSegment>();
+  /** Called when an index file turns out to be damaged. */
+  onDamage: () => void = () => undefined;
+
+  constructor(parts: IndexedSegmentsParts) {
+    this.#parts = parts;
+    this.files = new OpenFiles(parts.disk, parts.dir);
+    parts.list.onRemoved = () => this.files.forgetAll();
+  }
+
+  get erasure(): number {
+    return this.#parts.list.erasure;
+  }
+
+  entries(from: number, to: number): readonly Entry[] {
+    const { list } = this.#parts;
+    // A reset removes entries before the store knows of it.
+    if (from < list.floor || from > list.head) throw compactedError(list, from);
+    return runStepsNow(this.#retrying(list.segmentOf(from), from, (indexed) => this.#read(indexed, from, to)));
+  }
+
+  *find(search: KeySearch, pacer: Pacer): Steps<number[]> {
+    const { from, to } = search;
+    const offsets = new Set<number>();
+    const found = (offset: number): void => void (offset >= from && offset <= to && offsets.add(offset));
+    let cachedBytes = 0;
+    for (const segment of this.#parts.list.all.toReversed()) {
+      if (segment.base > to || segment.last.offset < from) continue;
+      const { keys, isMigrated } = search.keysIn(segment.header.schema);
+      if (keys.length === 0) continue;
+      yield* this.#retrying(segment, Math.max(from, segment.base), function* ({ written, migrated }) {
+        for (const index of isMigrated && migrated !== undefined ? [written, migrated] : [written]) {
+          yield* index.find(keys, to, pacer, found);
+          if (cachedBytes > 0 && cachedBytes + index.cachedBytes > CACHED_BYTES_MAX) index.dropCache();
+          cachedBytes += index.cachedBytes;
+        }
+      });
+      if (pacer.isDue()) yield pacer.pause();
+    }
+    return [...offsets].sort((a, b) => a - b);
+  }
+
+  snapshots(): readonly number[] {
+    const { disk, dir } = this.#parts;
+    try {
+      return snapshotsIn(disk.list?.(dir) ?? []).map(([offset]) => offset);
+    } catch (cause) {
+      throw unreadableError(dir, cause);
+    }
+  }
+
+  snapshot(offset: number): Uint8Array {
+    const name = snapshotName(offset);
+    try {
+      return this.files.readAll(name);
+    } catch (cause) {
+      const path = this.files.pathOf(name);
+      throw hasCode(cause, 'ENOENT') ? missingSnapshotError(path, offset) : unreadableError(path, cause);
+    }
+  }
+
+  bytesFrom(offset: number): number {
+    return this.#parts.list.all.reduce((sum, segment) => sum + segment.bytesFrom(offset), 0);
+  }
+
+  /** A segment of the list with its indexes. The first call reads the heads of their files. */
+  of(listed: Segment): IndexedSegment {
+    return this.#known.get(listed) ?? this.#open(listed, listed);
+  }
+
+  #open(listed: Segment, segment: Segment): IndexedSegment {
+    const { host, list, indexer } = this.#parts;
+    const parts = { host, segment, files: this.files, erasure: () => list.erasure, onDamage: () => this.onDamage() };
+    const index = (source: KeySource, isMigrated: boolean): SegmentIndex =>
+      new SegmentIndex({ ...parts, source, name: indexName(segment.base, isMigrated) });
+    const migrated = indexer.migrated(segment.header.schema);
+    const indexed = { segment, written: index(indexer.written, false), migrated: migrated && index(migrated, true) };
+    this.#known.set(listed, indexed);
+    return indexed;
+  }
+
+  // oxlint-disable-next-line require-yield -- `#retrying` takes steps, since searches can pause
+  *#read({ segment, written }: IndexedSegment, from: number, to: number): Steps<readonly Entry[]> {
+    const { schema, syncMarker } = segment.header;
+    const span = written.spanOf(from, to) ?? segment.spanOf(from, to);
+    const frames = framesIn(this.files.read(segment.name, span.from, span.to), span, syncMarker, from, to);
+    return frames.map(({ offset, body }) => ({ offset, body, schema }));
+  }
+
+  /**
+   * Reads a segment. If its file does not have what is expected, looks for the blocks again, and repeats the read: an
+   * erasure replaces files before the list knows of it, and so can another process.
+   */
+  *#retrying<A>(listed: Segment, offset: number, read: (indexed: IndexedSegment) => Steps<A>): Steps<A> {
+    try {
+      return yield* read(this.of(listed));
+    } catch (error) {
+      if (!isFileError(error)) throw error;
+      this.files.forgetAll();
+      const segment = rescanSegment(this.files, listed);
+      if (segment === undefined) throw this.#failure(error, listed, offset);
+      try {
+        return yield* read(this.#open(listed, segment));
+      } catch (again) {
+        this.#known.delete(listed);
+        throw isFileError(again) ? this.#failure(again, listed, offset) : again;
+      }
+    }
+  }
+
+  #failure(error: unknown, segment: Segment, offset: number): unknown {
+    const { list, disk, dir } = this.#parts;
+    const path = this.files.pathOf(segment.name);
+    if (error instanceof ValueError) return damagedError(error, path, offset);
+    const floor = hasCode(error, 'ENOENT') ? list.floorOf(disk.list?.(dir) ?? []) : list.floor;
+    return offset < floor ? compactedError(list, offset, floor) : unreadableError(path, error);
+  }
+}
+
+/** True for a fault in a file, and for an error of the disk, whose codes begin with `E`. */
+function isFileError(error: unknown): boolean {
+  return error instanceof ValueError || /^E[A-Z]+$/.test(String((error as { readonly code?: unknown } | null)?.code));
+}

@@ -1,0 +1,106 @@
+import type { IndexedLog, Indexer } from '../indexed-log.js';
+import type { FileLogSettings } from './file-log-settings.js';
+import { refusedError } from './files/file-errors.js';
+import { removeObsolete } from './files/obsolete-files.js';
+import { removeIndexes } from './indexes/folder-indexes.js';
+import { IndexWriter } from './indexes/index-writer.js';
+import { markKept } from './segments/mark-kept.js';
+import type { SegmentList } from './segments/segment-list.js';
+
+/** What the writer of a folder does with entries once they are written: it keeps, indexes and removes them. */
+export class OldSegments {
+  readonly #settings: FileLogSettings;
+  readonly #list: SegmentList;
+  /** Segments removed from the log whose files may still exist, oldest first. */
+  readonly #removed = new Set<string>();
+  #indexes: IndexWriter | undefined;
+  /** Whether new segments say that the log retains everything by default. Those of a new folder do. */
+  isKept: boolean;
+
+  constructor(settings: FileLogSettings, list: SegmentList) {
+    this.#settings = settings;
+    this.#list = list;
+    this.isKept = list.newest === undefined || list.all.some(({ header }) => header.isKept);
+  }
+
+  /** As in `ByteLog`. */
+  get history(): 'all' | 'bounded' | 'kept' {
+    if (this.isKept) return 'all';
+    // Versions that wrote format 1 promised to keep everything by default.
+    return this.#list.all[0]?.header.format === '1' ? 'kept' : 'bounded';
+  }
+
+  get obsolete(): readonly string[] {
+    return [...this.#removed];
+  }
+
+  /** @param syncLog makes the appended entries durable */
+  index(indexer: Indexer, syncLog: () => Promise<void>): IndexedLog | undefined {
+    const { host, dir } = this.#settings;
+    const { blocking: disk } = host.disk;
+    this.#indexes ??= disk && new IndexWriter({ host, disk, dir, list: this.#list, indexer, syncLog });
+    return this.#indexes?.segments;
+  }
+
+  startIndexing(): void {
+    this.#indexes?.begin();
+  }
+
+  onAppend(): void {
+    this.#indexes?.onAppend();
+  }
+
+  /** Marks new segments, and the oldest one, which is the only one that the release `9f0e254` looks at. */
+  async markKept(): Promise<void> {
+    const { host, dir } = this.#settings;
+    const [oldest, ...others] = this.#list.all;
+    this.isKept = true;
+    if (oldest === undefined || oldest.header.isKept || oldest.header.format === '1') return;
+    await this.#exclusively(async () => {
+      await this.#list.replace(async () => [await markKept(host.disk, dir, oldest), ...others]);
+      await removeIndexes(host.disk, dir, others);
+    }).catch((cause: unknown) => {
+      throw refusedError(`cannot write ${dir}/${oldest.name} again, to record that the log retains everything`, cause);
+    });
+  }
+
+  async compact(before: number): Promise<void> {
+    const { host, dir } = this.#settings;
+    for (let oldest; (oldest = this.#list.oldestBefore(before)) !== undefined; this.#list.removeOldest())
+      this.#removed.add(oldest.name);
+    try {
+      const names = await removeObsolete(host.disk, dir, this.obsolete);
+      for (const name of names) this.#removed.delete(name);
+      if (names.length > 0) await this.#exclusively(() => removeIndexes(host.disk, dir, this.#list.all));
+    } catch (cause) {
+      throw refusedError(`cannot remove old segments in ${dir}`, cause);
+    }
+  }
+
+  /** Runs work that removes all segments, after which the log continues after an offset. */
+  async reset(offset: number, work: () => Promise<void>): Promise<void> {
+    const { host, dir } = this.#settings;
+    await this.#exclusively(async () => {
+      await removeIndexes(host.disk, dir, []);
+      await work();
+      this.#list.resetTo(offset);
+      this.#removed.clear();
+    });
+  }
+
+  /** Runs work that erases values, and that removes the obsolete files. It returns the segments of the log. */
+  async erase(work: Parameters<SegmentList['replace']>[0]): Promise<void> {
+    const replace = (): Promise<void> => this.#list.replace(work);
+    await (this.#indexes?.erasing(replace) ?? replace());
+    this.#removed.clear();
+  }
+
+  /** @param isIntact false if the log has failed, so that nothing more is written */
+  async close(isIntact: boolean): Promise<void> {
+    await this.#indexes?.close(isIntact);
+  }
+
+  #exclusively<A>(work: () => Promise<A>): Promise<A> {
+    return this.#indexes?.during(work) ?? work();
+  }
+}

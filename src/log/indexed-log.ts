@@ -1,0 +1,76 @@
+import type { Pacer } from '../platform/pacer.js';
+import type { Steps } from '../platform/steps.js';
+import type { Entry, WrittenSchema } from './byte-log.js';
+
+/** Computes the keys under which an index lists entries. A key is a 32-bit hash. */
+export interface KeySource {
+  /** Differs between sources that compute different keys for the same entry. */
+  readonly id: string;
+  collect(entry: Entry, add: (key: number) => void): void;
+}
+
+/** What a log needs from a store to index its entries. */
+export interface Indexer {
+  /** The keys of entries as they were written. */
+  readonly written: KeySource;
+  /** Further keys that migration steps give to entries of a schema; undefined if no step applies to them. */
+  migrated(schema: WrittenSchema): KeySource | undefined;
+  /** Receives failures of the work in the background. */
+  onError(error: unknown): void;
+}
+
+export interface KeySearch {
+  /** The offsets to search between, inclusive. */
+  readonly from: number;
+  readonly to: number;
+  /** The keys to look for in entries of a schema, and whether migration steps can have changed them. */
+  keysIn(schema: WrittenSchema): { readonly keys: readonly number[]; readonly isMigrated: boolean };
+}
+
+/** Consecutive entries with the same schema. */
+export interface SchemaRange {
+  readonly from: number;
+  readonly to: number;
+  readonly schema: WrittenSchema;
+}
+
+/** Synchronous access to the entries and snapshots of a log. It also works after the log was closed. */
+export interface IndexedLog {
+  /** The newest entry whose append has erased values from the log; 0 if there is none. */
+  readonly erasure: number;
+  /** The entries from an offset on: at least one, and none after `to`. @throws `OffsetCompacted`, `Damaged` */
+  entries(from: number, to: number): readonly Entry[];
+  /**
+   * The offsets of the entries that have one of the keys, ascending. Keys are hashes, so some may be of other entries.
+   * Entries that are not indexed yet are read first.
+   */
+  find(search: KeySearch, pacer: Pacer): Steps<number[]>;
+  /** The offsets of the snapshots, in any order. */
+  snapshots(): readonly number[];
+  /** The bytes of a snapshot, which the caller has to verify. @throws `OffsetInvalid` */
+  snapshot(offset: number): Uint8Array;
+  /** The approximate size of the entries from an offset to the head, in bytes. */
+  bytesFrom(offset: number): number;
+}
+
+/** What a log in files can do beyond the contract of all logs. */
+export interface IndexableLog {
+  /** False if the disk cannot be read synchronously, so that `index` returns undefined. */
+  readonly canIndex?: boolean;
+  /** The schemas of all entries, oldest first. */
+  schemas?(): readonly SchemaRange[];
+  index?(indexer: Indexer): IndexedLog | undefined;
+  /** Builds and saves missing indexes in the background from now on. Only a writer can. */
+  startIndexing?(): void;
+  /** Records that the log retains everything unless it is told otherwise. Call it before the first append. */
+  markKept?(): Promise<void>;
+  /** The free and the total bytes of the disk; undefined if it does not tell. */
+  diskSpace?(): Promise<DiskSpace | undefined>;
+  /** Checkpoints need not be closer to each other than this many bytes of entries. */
+  readonly checkpointBytesMin?: number;
+}
+
+export interface DiskSpace {
+  readonly free: number;
+  readonly total: number;
+}

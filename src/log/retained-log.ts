@@ -1,0 +1,152 @@
+import { SYNC, type Pacer } from '../platform/pacer.js';
+import { runStepsNow, type Steps } from '../platform/steps.js';
+import type { Archive, BatchReader } from './archive.js';
+import type { AnyBatch } from './batch.js';
+import type { ReadOnlyLog } from './log.js';
+import type { MemoryLog } from './memory/memory-log.js';
+import { compactedError, inFutureError } from './position.js';
+
+/** All batches that a store retains: the newest in memory, and older ones in the log outside the process. */
+export class RetainedLog implements ReadOnlyLog {
+  readonly memory: MemoryLog;
+  #archive: Archive | undefined;
+  /** For synchronous reads, so that consecutive calls profit from what it has read ahead. */
+  #reader: BatchReader | undefined;
+
+  constructor(memory: MemoryLog) {
+    this.memory = memory;
+  }
+
+  /** Undefined if the store retains only what is in memory. */
+  get archive(): Archive | undefined {
+    return this.#archive;
+  }
+
+  set archive(archive: Archive | undefined) {
+    this.#archive = archive;
+    this.#reader = undefined;
+  }
+
+  get lineage(): string {
+    return this.memory.lineage;
+  }
+
+  get epoch(): number {
+    return this.memory.epoch;
+  }
+
+  get discontinuities(): number {
+    return this.memory.discontinuities;
+  }
+
+  get erasures(): number {
+    return this.memory.erasures;
+  }
+
+  get head(): number {
+    return this.memory.head;
+  }
+
+  get lastAt(): number {
+    return this.memory.lastAt;
+  }
+
+  /** The oldest batch that can be read synchronously. */
+  get floor(): number {
+    return this.#archive?.isSync === true ? this.retainedFrom : this.memory.floor;
+  }
+
+  /** The oldest batch that can be read at all. */
+  get retainedFrom(): number {
+    return Math.min(this.memory.floor, this.#archive?.floor ?? Infinity);
+  }
+
+  /** The oldest of the batches that `keep` allows in memory, whether they are there or not. */
+  get windowFloor(): number {
+    return Math.max(this.floor, Math.min(this.memory.floor, this.#archive?.windowFloor ?? Infinity));
+  }
+
+  /** The oldest batch that work with this pacer can read. */
+  floorFor({ isSync }: Pacer): number {
+    return isSync ? this.floor : this.retainedFrom;
+  }
+
+  /** Where work that reads every batch begins if it is not told: a synchronous call must not block for minutes. */
+  startFor({ isSync }: Pacer): number {
+    return isSync ? this.windowFloor : this.retainedFrom;
+  }
+
+  /** @throws `OffsetCompacted`, `OffsetInFuture` unless work with this pacer can read the batch */
+  checkBatch(offset: number, pacer: Pacer): void {
+    if (offset < this.floorFor(pacer)) throw compactedError(this, offset, this.floorFor(pacer));
+    if (offset > this.head) throw inFutureError(this, offset);
+  }
+
+  /** The same for the state after a batch: that before the oldest batch can be read, too. */
+  checkState(offset: number, pacer: Pacer): void {
+    if (offset < this.floorFor(pacer) - 1) throw compactedError(this, offset, this.floorFor(pacer));
+    if (offset > this.head) throw inFutureError(this, offset);
+  }
+
+  at(offset: number): AnyBatch {
+    return this.memory.find(offset) ?? runStepsNow(this.reader(SYNC).at(offset));
+  }
+
+  find(offset: number): AnyBatch | undefined {
+    return this.memory.find(offset) ?? (offset >= this.floor && offset <= this.head ? this.at(offset) : undefined);
+  }
+
+  *read(from: number, to = this.head): Generator<AnyBatch> {
+    for (let offset = from; offset <= to; offset++) yield this.at(offset);
+  }
+
+  /** Reads batches from memory where it has them. */
+  reader(pacer: Pacer): BatchReader {
+    if (pacer.isSync) return (this.#reader ??= new RetainedReader(this, pacer));
+    return new RetainedReader(this, pacer);
+  }
+
+  /** The offset of the last batch at or before a time; may be one below the floor. @throws `OffsetCompacted` */
+  *offsetAt(time: number, pacer: Pacer): Steps<number> {
+    const { memory } = this;
+    const floor = this.floorFor(pacer);
+    const isInMemory = time >= (memory.floor > memory.head ? memory.lastAt : memory.timeOf(memory.floor));
+    if (isInMemory || this.retainedFrom === memory.floor) return memory.offsetAt(time);
+    const reader = this.reader(pacer);
+    let [low, high] = [floor, memory.floor];
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      if ((yield* reader.timeOf(middle)) <= time) low = middle + 1;
+      else high = middle;
+    }
+    // The batch before the floor may be later, too.
+    if (low === floor && floor > 1) throw compactedError(this, floor - 1, floor);
+    return low - 1;
+  }
+}
+
+class RetainedReader implements BatchReader {
+  readonly #log: RetainedLog;
+  readonly #pacer: Pacer;
+  readonly #older: BatchReader | undefined;
+
+  constructor(log: RetainedLog, pacer: Pacer) {
+    this.#log = log;
+    this.#pacer = pacer;
+    this.#older = log.archive?.reader(pacer);
+  }
+
+  *at(offset: number): Steps<AnyBatch> {
+    if (this.#pacer.isDue()) yield this.#pacer.pause();
+    const batch = this.#log.memory.find(offset);
+    if (batch !== undefined) return batch;
+    this.#log.checkBatch(offset, this.#pacer);
+    return yield* this.#older!.at(offset);
+  }
+
+  *timeOf(offset: number): Steps<number> {
+    const { memory } = this.#log;
+    this.#log.checkBatch(offset, this.#pacer);
+    return offset >= memory.floor ? memory.timeOf(offset) : yield* this.#older!.timeOf(offset);
+  }
+}

@@ -1,0 +1,74 @@
+import { findSuccessor, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import type { Key } from '../../codecs/keys/key.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import { tupleOf, type AnyBatch } from '../../log/batch.js';
+
+// The keys under which the indexes of a log list its batches; docs/format.md describes them.
+
+/** Consecutive events of a stream that share a key, so that a part of a long stream is found without the rest. */
+export const EVENTS_PER_KEY = 256;
+
+/** The key of batches whose rows a migration step has failed on: they may have any row. */
+export const UNMIGRATED_KEY = 0;
+
+/** FNV-1a, 32 bits: https://www.rfc-editor.org/rfc/rfc9923, but of UTF-16 units instead of bytes. */
+const FNV_BASIS = 0x811c9dc5;
+const FNV_PRIME = 0x01000193;
+
+/** Continues a hash with a text, and a zero after it. */
+function hashText(start: number, text: string): number {
+  let hash = start;
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), FNV_PRIME);
+  return Math.imul(hash, FNV_PRIME) >>> 0;
+}
+
+/** It does not depend on the types of the parts, which a change of the schema can widen. */
+export function rowKey(table: string, key: Key): number {
+  let hash = hashText(FNV_BASIS, table);
+  for (const part of key) hash = hashText(hash, String(part instanceof Date ? part.getTime() : part));
+  return hash;
+}
+
+/** Counted from 0. */
+export function groupOf(position: number): number {
+  return Math.floor((position - 1) / EVENTS_PER_KEY);
+}
+
+/** It begins as the key of a table without a name would. */
+export function streamKey(stream: string, group: number): number {
+  return rowKey('', [stream, group]);
+}
+
+export function collectKeys({ changes, events }: AnyBatch, add: (key: number) => void): void {
+  for (const { table, key } of changes) add(rowKey(table, tupleOf(key)));
+  let last: number | undefined;
+  for (const { stream, position } of events) {
+    const key = stream === undefined ? last : streamKey(stream, groupOf(position!));
+    if (key !== last) add(key!);
+    last = key;
+  }
+}
+
+/** How a table of the current schema is stored in entries of another one. */
+export interface StoredTable {
+  readonly name: string;
+  /** The migration steps that its rows go through. They can change keys. */
+  readonly steps: readonly unknown[];
+}
+
+/** By their current names. */
+export function storedTables(written: StoreSchema, today: CurrentSchema): ReadonlyMap<string, StoredTable> {
+  return new Map(
+    written.tables.flatMap((table): [string, StoredTable][] => {
+      const now = findSuccessor(table, today.tables, written.tables);
+      return now === undefined ? [] : [[now.name, { name: table.name, steps: now.upcasts.slice(table.version - 1) }]];
+    }),
+  );
+}
+
+/** Differs for other migration steps, also if only their code has changed; undefined if there are none. */
+export function migrationId(tables: ReadonlyMap<string, StoredTable>): string | undefined {
+  const migrated = [...tables].filter(([, { steps }]) => steps.length > 0);
+  const ids = migrated.map(([name, { steps }]) => rowKey(name, steps.map(String)).toString(16));
+  return ids.length === 0 ? undefined : ids.join(' ');
+}

@@ -1,0 +1,63 @@
+import { lineageChangedError } from '../../log/position.js';
+import type { Abort } from '../../platform/abort.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { slicedPacer, type Pacer } from '../../platform/pacer.js';
+import { platform } from '../../platform/platform.js';
+import { runSteps, type Steps } from '../../platform/steps.js';
+import type { StoreParts } from '../store-parts.js';
+
+/** Ends an attempt whose batches have been replaced by the same ones without erased values. */
+class Outdated extends Error {}
+
+/** Reads the past in time slices, while the store is written to. */
+export class SlicedRead {
+  readonly pacer: Pacer = slicedPacer(platform);
+  readonly #parts: StoreParts;
+  readonly #signal: Abort | undefined;
+  readonly #lineage: string;
+  readonly #discontinuities: number;
+
+  constructor(parts: StoreParts, signal: Abort | undefined) {
+    if (signal !== undefined && typeof (signal as Partial<Abort> | null)?.aborted !== 'boolean')
+      throw new MemoirError('OptionInvalid', `signal must be an AbortSignal, got ${show(signal)}`, { path: 'signal' });
+    parts.liveQueries.refuseUntrackedRead();
+    this.#parts = parts;
+    this.#signal = signal;
+    ({ lineage: this.#lineage, discontinuities: this.#discontinuities } = parts.log);
+  }
+
+  /**
+   * Runs work to its end. It begins again after an erasure, so that its result has no erased values.
+   *
+   * @throws (rejects) `WaitAborted`; `LineageChanged` if the store is restored to other content
+   */
+  async run<A>(work: (pacer: Pacer) => Steps<A>): Promise<A> {
+    for (;;) {
+      this.#check();
+      const version = this.#version;
+      try {
+        return await runSteps(work(this.pacer), () => {
+          this.#check();
+          if (this.#version !== version) throw new Outdated();
+        });
+      } catch (error) {
+        // An erasure or a restore changes the log before the store knows of it.
+        if (error instanceof MemoirError && error.code !== 'WaitAborted')
+          await this.#parts.streams.stored?.whenStable?.();
+        if (this.#version === version) throw error;
+      }
+    }
+  }
+
+  /** Each of its terms only grows. */
+  get #version(): number {
+    const { log, retained } = this.#parts;
+    return log.epoch + log.erasures + (retained.archive?.version ?? 0);
+  }
+
+  #check(): void {
+    const { log } = this.#parts;
+    if (this.#signal?.aborted === true) throw new MemoirError('WaitAborted', 'the read was aborted by its signal');
+    if (log.discontinuities !== this.#discontinuities) throw lineageChangedError(log, this.#lineage);
+  }
+}

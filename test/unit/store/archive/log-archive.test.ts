@@ -1,0 +1,211 @@
+import * as t from 'io-ts';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import {
+  decideOn,
+  decider,
+  openStore,
+  projection,
+  table,
+  undoStacks,
+  type MemoirError,
+  type Transaction,
+  type View,
+} from '../../../../src/index.js';
+import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { events, fill, LedgerFolder, tables, type Ledger } from '../../../support/ledger.js';
+import { BlockMedium } from '../../../support/memory-block-store.js';
+
+const SMALL = { keep: { batches: 10 }, retain: 'all' };
+
+const payments = decider({
+  initialState: () => 0,
+  evolve: (count: number) => count + 1,
+  decide: () => ({ type: 'Paid', data: { cents: 1 } }) as const,
+});
+
+const total = projection({
+  name: 'total',
+  events,
+  from: 'log',
+  tables: { totals: table(t.strict({ id: t.Int, cents: t.Int }), { primaryKey: 'id' }) },
+  on: { Paid: (tx, { data }) => void tx.totals.put({ id: 0, cents: (tx.totals.get(0)?.cents ?? 0) + data.cents }) },
+});
+
+const sumUpTo = (n: number) => (n * (n + 1)) / 2;
+
+describe('calls without a start', () => {
+  it('reach as far back as `keep` if they are synchronous, and otherwise to the first batch', async () => {
+    const folder = await new LedgerFolder().write(300);
+    const store = await folder.open(SMALL);
+    const first = (steps: ReturnType<Ledger['steps']>) => Array.from(steps, ({ batch }) => batch.offset)[0];
+    const hasRow = (db: View<typeof tables>) => db.accounts.has(3);
+    expect([first(store.steps()), first(store.steps({ to: 20 })), store.firstWhere(hasRow)?.offset]).toEqual([
+      291, 1, 290,
+    ]);
+    expect((await store.stepsAsync()[Symbol.asyncIterator]().next()).value?.batch.offset).toBe(1);
+    expect((await store.firstWhereAsync(hasRow))?.offset).toBe(3);
+    expect((await store.firstWhere(hasRow, { from: 'log' }))?.offset).toBe(3);
+    expect(store.history('accounts', 3)).toHaveLength(30);
+  });
+
+  it('include the stacks of undo', async () => {
+    const folder = new LedgerFolder();
+    const before = await folder.open();
+    for (const id of [100, 101]) {
+      await before.transact((tx) => tx.accounts.put({ id, cents: 1 }), { meta: { actor: 'ada' } });
+      await fill(before, id === 100 ? 45 : 50);
+    }
+    await before.close();
+    const store = await folder.open(SMALL);
+    expect(undoStacks(store).undoable('ada')).toEqual([46]);
+    expect(undoStacks(store, { from: 1 }).undoable('ada')).toEqual([46, 1]);
+  });
+});
+
+describe('reads in time slices', () => {
+  const calls = (store: Ledger, signal: AbortSignal) => [
+    store.asOfAsync(120, { signal }),
+    store.historyAsync('accounts', 3, { signal }),
+    store.diffAsync(0, 250, { signal }),
+    store.firstWhereAsync(() => false, { signal }),
+    store.stepsAsync({ signal })[Symbol.asyncIterator]().next(),
+  ];
+  const codes = async (started: readonly Promise<unknown>[]) =>
+    (await Promise.allSettled(started)).map((one) => one.status === 'rejected' && (one.reason as MemoirError).code);
+
+  it('end when their signal aborts', async () => {
+    const store = await (await new LedgerFolder().write(300)).open();
+    const controller = new AbortController();
+    const started = calls(store, controller.signal);
+    controller.abort();
+    expect(await codes(started)).toEqual(started.map(() => 'WaitAborted'));
+    expect(store.holders()).toEqual([]);
+  });
+
+  it('never give batches of another log after a restore', async () => {
+    const store = await (await new LedgerFolder().write(300)).open();
+    const steps = store.stepsAsync()[Symbol.asyncIterator]();
+    await steps.next();
+    const other = await (await new LedgerFolder().write(20)).open();
+    await store.restore(await other.snapshot().toBytes());
+    await fill(store, 100);
+    await expect(steps.next()).rejects.toMatchObject({ code: 'LineageChanged' });
+    expect([store.floor, store.history('accounts', 3).length]).toEqual([21, 8]);
+  });
+
+  it('go on without the values that an erasure removes meanwhile', async () => {
+    const store = await (await new LedgerFolder().write(300, {}, false)).open(SMALL);
+    const seen: boolean[] = [];
+    for await (const { batch, view } of store.stepsAsync({ from: 10, to: 40 })) {
+      seen.push(view.accounts.has(3));
+      if (batch.offset === 20) await store.erase({ table: 'accounts', key: 3 });
+    }
+    expect(seen.lastIndexOf(true)).toBe(10);
+    expect(await store.historyAsync('accounts', 3)).toEqual([]);
+  });
+});
+
+describe('batches that the definitions cannot read', () => {
+  it('fail the read that reaches them, not the opening', async () => {
+    const folder = await new LedgerFolder().write(100);
+    const accounts = table(t.strict({ id: t.Int, cents: t.string }), { primaryKey: 'id' });
+    const step = (row: { cents: number }) => ({ ...row, cents: String(row.cents) });
+    const migrated = await folder.open<{ accounts: typeof accounts }>({
+      tables: { accounts },
+      migrate: { accounts: { 2: step } },
+    });
+    for (const id of [3, 4]) await migrated.transact((tx) => tx.accounts.put({ id, cents: 'new' }));
+    await migrated.saveSnapshot();
+    await migrated.close();
+    const refuse = () => {
+      throw new Error('too old');
+    };
+    const store = await folder.open<{ accounts: typeof accounts }>({
+      tables: { accounts },
+      migrate: { accounts: { 2: refuse } },
+    });
+    expect(store.asOf(101).accounts.get(4)?.cents).toBe('94');
+    expect(store.history('accounts', 3, { from: 101 })).toHaveLength(1);
+    for (const read of [() => store.asOf(50), () => store.batch(50), () => store.history('accounts', 3)])
+      expect(read).toThrow(expect.objectContaining({ code: 'SchemaIncompatible' }));
+    expect(folder.errors).toEqual([]);
+  });
+});
+
+describe('a projection', () => {
+  it('is built from the files, and its tables are stale before that, also after reopening', async () => {
+    const folder = await new LedgerFolder().write(200);
+    await folder.write(400, { projections: [total] });
+    const store = await folder.open<typeof tables & typeof total.tables>({ projections: [total], ...SMALL });
+    expect(store.asOf(201).totals.get(0)?.cents).toBe(sumUpTo(200));
+    expect(() => store.asOf(200).totals).toThrow('read it at offset 201 or later');
+    expect(store.asOf(200).accounts.size).toBe(10);
+  });
+
+  it('follows a read-only store from the first batch', async () => {
+    const reader = await (await new LedgerFolder().write(200)).open({ readOnly: true, ...SMALL });
+    const totals = await reader.project(total);
+    await totals.waitFor(200);
+    expect(totals.now().totals.get(0)?.cents).toBe(sumUpTo(200));
+  });
+});
+
+describe('a log that processes share', () => {
+  const open = async (options: object, errors: unknown[] = [], medium = new BlockMedium()): Promise<Ledger> => {
+    const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'test', snapshotEvery: { batches: 30 } });
+    const store = await openStore({ tables, events, log, onError: (error) => errors.push(error), ...options });
+    onTestFinished(() => store.close());
+    return store;
+  };
+  const filled = async () => {
+    const store = await open(SMALL);
+    await fill(store, 200);
+    await store.saveSnapshot();
+    return store;
+  };
+
+  it('is read below the window by the forms with promises, which the others name', async () => {
+    const store = await filled();
+    expect([store.floor, store.retainedFrom]).toEqual([191, 1]);
+    const needsAsync = expect.objectContaining({ code: 'OffsetCompacted', reason: 'AsyncReadNeeded' });
+    for (const read of [() => store.asOf(5), () => store.diff(5, 9), () => store.history('accounts', 3, { from: 1 })])
+      expect(read).toThrow(needsAsync);
+    expect(() => store.stream('account-3').read()).toThrow('Use `transactAsync` or `streamAsync`');
+    expect((await store.asOfAsync(55)).accounts.get(5)?.cents).toBe(55);
+    expect((await store.asOfAsync(new Date(0))).offset).toBe(0);
+    expect(await store.diffAsync(5, 9)).toHaveLength(4);
+    expect(await store.historyAsync('accounts', 3)).toHaveLength(20);
+    expect((await store.firstWhereAsync((db) => db.accounts.has(3)))?.offset).toBe(3);
+    expect([...(await store.streamAsync('account-3')).read()]).toHaveLength(20);
+    expect((await store.follow({ from: 1 }).next()).value?.offset).toBe(1);
+    const totals = await store.project(total);
+    expect(totals.now().totals.get(0)?.cents).toBe(sumUpTo(200));
+  });
+
+  it('gives `transactAsync` whole streams, and `undo` old batches', async () => {
+    const store = await filled();
+    const decide = (tx: Pick<Transaction<typeof tables, typeof events>, 'emit' | 'stream'>) =>
+      decideOn(tx, 'account-3', payments, undefined).state;
+    await expect(store.transact(decide)).rejects.toMatchObject({ reason: 'AsyncReadNeeded' });
+    expect((await store.transactAsync(decide, { retry: { times: 0 } })).result).toBe(21);
+    const { offset } = await store.transact((tx) => tx.accounts.put({ id: 77, cents: 1 }));
+    await fill(store, 300);
+    expect((await store.transactAsync(decide)).result).toBe(32);
+    await store.undo(offset);
+    expect(store.now().accounts.has(77)).toBe(false);
+  });
+
+  it('tells a store with event streams once of its limit, unless the program has chosen one', async () => {
+    const errors: unknown[] = [];
+    await fill(await open({}, errors), 5, false);
+    await fill(await open({ retain: { batches: 100 } }, errors), 5);
+    expect(errors).toEqual([]);
+    await fill(await open({}, errors), 5);
+    expect(errors).toMatchObject([{ reason: 'StreamsNotRetained', message: expect.stringContaining('last 100000') }]);
+  });
+
+  it('cannot be limited by bytes', async () => {
+    await expect(open({ retain: { bytes: 1000 } })).rejects.toMatchObject({ path: 'retain.bytes' });
+  });
+});
