@@ -179,7 +179,8 @@ export class AsyncTable extends UntypedTableReader {
       row = all.run(() => run.again(own, row));
     }
     this.#followReferences(own, mark, (references) => {
-      loadReferenced(this.#context, references, this.table.name, before, row);
+      // Unless the row was read, the commit may find it gone, and then checks even references that are the same here.
+      loadReferenced(this.#context, references, this.table.name, isKeyRead ? before : undefined, row);
       checkWrittenRow(all.tx, own.table, before, row);
     });
     all.list.push({ table: this.table.name, row });
