@@ -106,3 +106,22 @@ describe('references in transactAsync', () => {
     expect([runs, store.now().tickets.size]).toEqual([2, 2]);
   });
 });
+
+it('runs a body again whose `put` keeps a reference to a row that was deleted meanwhile', async () => {
+  const owners = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+  const baskets = table(t.strict({ id: t.string, user: t.string, items: t.Int }), {
+    primaryKey: 'id',
+    references: { user: { fields: ['user'], to: () => owners, onDelete: 'cascade' } },
+  });
+  const store = createStore({ tables: { owners, baskets } });
+  store.transact((tx) => [tx.owners.insert({ id: 'ada' }), tx.baskets.insert({ id: 'c', user: 'ada', items: 0 })]);
+  const written = store.transactAsync((tx) => {
+    try {
+      return tx.baskets.put({ id: 'c', user: 'ada', items: 1 });
+    } catch {
+      return 'refused';
+    }
+  });
+  store.transact((tx) => tx.owners.delete('ada'));
+  expect((await written).result).toBe('refused');
+});
