@@ -1,12 +1,11 @@
 import type { Table } from '../codecs/definitions/table-types.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
-import type { BatchToUndo } from '../log/archive.js';
 import { offsetOf, type Position } from '../log/position.js';
 import { MemoirError } from '../platform/errors.js';
 import type { VerifiedSnapshot } from '../projections/snapshots/verified-snapshot.js';
 import { AsyncTransactionRunner, type AnyAsyncBody } from '../txn/async/async-transaction-runner.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';
-import { ChosenBatch, undoTransaction, type AnyUndoOptions } from '../txn/undo/undo-transaction.js';
+import { ChosenBatch, undoTransaction, type AnyUndoOptions, type ReadBatch } from '../txn/undo/undo-transaction.js';
 import type { OutboxProcessor } from './effects/outbox-processor.js';
 import { WRITTEN_BATCHES, type WrittenBatches } from './history/actor-stacks.js';
 import { SlicedRead } from './history/sliced-read.js';
@@ -67,7 +66,7 @@ export class WritableStore extends ReadableStore {
   }
 
   undo(point: number | Position | ChosenBatch, options: AnyUndoOptions = {}): unknown {
-    const run = (read?: BatchToUndo): unknown => {
+    const run = (read?: ReadBatch): unknown => {
       const undo = undoTransaction(this.#parts, point, options, read);
       return this.#writer.transact(undo.body, undo.options);
     };
@@ -76,9 +75,10 @@ export class WritableStore extends ReadableStore {
     const offset = point instanceof ChosenBatch ? Infinity : offsetOf(retained, point);
     if (offset >= retained.floor || offset < retained.retainedFrom) return run();
     // Only logs that processes share cannot be read synchronously, and their transactions return promises anyway.
+    const readAt = retained.head;
     return new SlicedRead(this.#parts, undefined)
       .run((pacer) => retained.archive!.batchToUndo(offset, pacer))
-      .then(run);
+      .then((read) => run({ ...read, readAt }));
   }
 
   /** For `undoStacks`. */

@@ -66,7 +66,13 @@ export class History {
     this.#source = source;
     this.#view = views.open('erase()');
     const needed = this.floor < log.floor ? this.head + 1 : this.floor;
-    this.#release = retention.pinBatches('erase()', () => needed);
+    const release = retention.pinBatches('erase()', () => needed);
+    // Later batches stay in memory, even if the files have them: they are read while the files are replaced.
+    const later = retention.pinTransaction(this.head, 'erase()');
+    this.#release = () => {
+      release();
+      later.release();
+    };
   }
 
   /** @throws (rejects) `StoreClosed` */

@@ -225,7 +225,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
   async #foldErased(): Promise<void> {
     const skipped = this.#parked.flatMap(({ offset, change }) => (change === undefined ? [offset] : []));
     await this.#erasures.foldNext(skipped, async (correction) => {
-      const batch = this.#start.source.log.find(this.head + 1);
+      const batch = this.#start.source.retained.find(this.head + 1);
       if (batch !== undefined && !this.#isOver() && !this.#isOutdated) await this.#foldNext(batch, correction);
     });
   }

@@ -25,10 +25,11 @@ export function erasesOf({
   return sequences?.[ERASURE_SEQUENCE] === offset ? (meta['erases'] as Erases) : undefined;
 }
 
-/** Where the newest batches are found, including those that are not in the log yet. */
+/** The batches of a store, and its metadata including the batches that are not in the log yet. */
 export interface ErasureSource {
   readonly metadata: { readonly sequences: ReadonlyMap<string, number> };
   readonly committer: BatchSource;
+  readonly log: BatchSource;
 }
 
 /** The offset of the newest erasure; 0 if there has been none. */
@@ -47,7 +48,7 @@ export function erasureConflict(source: ErasureSource, since: number, tablesRead
   if (last <= since) return undefined;
   const read = new Set(tablesRead());
   for (let offset = last; read.size > 0 && offset > since; offset--) {
-    const batch = source.committer.find(offset);
+    const batch = source.committer.find(offset) ?? source.log.find(offset);
     const table = (batch === undefined ? [...read] : erasedTables(batch)).find((name) => read.has(name));
     if (table !== undefined) return { table, offset };
   }

@@ -8,6 +8,7 @@ import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { SYNC } from '../../platform/pacer.js';
 import { runStepsNow } from '../../platform/steps.js';
 import type { Committer } from '../commit/committer.js';
+import { lastErasure, type ErasureSource } from '../metadata/erases.js';
 import type { StoreMetadata } from '../metadata/store-metadata.js';
 import type { Erasures } from '../erasures.js';
 import type { Expirer } from '../expiry/expirer.js';
@@ -33,7 +34,7 @@ export interface UndoParts {
   /** Undefined if the store has no projections. */
   readonly projector: Projector | undefined;
   readonly settings: { readonly internalTables: ReadonlySet<string> };
-  readonly transactionParts: DeletionParts & { readonly expirer: Expirer };
+  readonly transactionParts: DeletionParts & Pick<ErasureSource, 'metadata'> & { readonly expirer: Expirer };
 }
 
 /** A batch that is chosen whenever the transaction runs. On a shared log, it may run again after other batches. */
@@ -45,6 +46,12 @@ export class ChosenBatch {
 export interface UndoTransaction {
   readonly body: AnyBody;
   readonly options: AnyTransactOptions;
+}
+
+/** A batch that was read before the transaction. */
+export interface ReadBatch extends BatchToUndo {
+  /** The head when the reading began. */
+  readonly readAt: number;
 }
 
 type Compensate = (tx: PublicTransaction, batch: AnyBatch) => unknown;
@@ -59,7 +66,7 @@ export function undoTransaction(
   parts: UndoParts,
   point: number | Position | ChosenBatch,
   given: AnyUndoOptions,
-  read?: BatchToUndo,
+  read?: ReadBatch,
 ): UndoTransaction {
   checkOptions('undo', given, ['meta', 'id', 'expect', 'compensate']);
   const { compensate, meta = {}, ...options } = given;
@@ -71,6 +78,7 @@ export function undoTransaction(
   let undoes = point instanceof ChosenBatch ? 0 : offsetOf(parts.retained, point);
   return {
     body: (tx) => {
+      if (read !== undefined && lastErasure(parts.transactionParts) > read.readAt) throw erasedError(undoes);
       const { batch: stored, isPartial } = read ?? readBatch(parts, undoes);
       const batch = parts.erasures.scrubbed(stored);
       if (batch.events.length > 0 && compensate === undefined) throw eventsError(batch);
@@ -115,6 +123,11 @@ function readBatch({ retained, committer, metadata }: UndoParts, offset: number)
   if (offset < retained.floor) throw compactedError(retained, offset);
   if (offset < retained.memory.floor) return runStepsNow(retained.archive!.batchToUndo(offset, SYNC));
   return { batch: committer.find(offset)!, isPartial: metadata.partial.has(offset) };
+}
+
+function erasedError(offset: number): MemoirError {
+  const message = `values were erased from the log while batch ${offset} was read: undo it again`;
+  return new MemoirError('Conflict', message, { offset });
 }
 
 function partialError(offset: number): MemoirError {

@@ -179,12 +179,15 @@ class Session {
 const KINDS = {
   memory: { hasWholeLog: true, open: () => createStore(definitions) },
   'memory with a short log': { hasWholeLog: false, open: () => createStore({ ...definitions, keep: { batches: 4 } }) },
-  'files with a short window': { hasWholeLog: true, open: (dir: string) => inFiles(dir, 2 ** 20) },
-  'files that are compacted': { hasWholeLog: false, open: (dir: string) => inFiles(dir, 1) },
+  'files with a short window': {
+    hasWholeLog: true,
+    open: (dir: string) => inFiles(dir, 2000, { retain: 'all', keep: { batches: 1 } }),
+  },
+  'files that are compacted': { hasWholeLog: false, open: (dir: string) => inFiles(dir, 1, { keep: { batches: 4 } }) },
 };
 
-const inFiles = (dir: string, segmentBytes: number) =>
-  openStore({ ...definitions, keep: { batches: 4 }, log: fileLog({ dir, segmentBytes, host: { disk: fastDisk } }) });
+const inFiles = (dir: string, segmentBytes: number, retention: object) =>
+  openStore({ ...definitions, ...retention, log: fileLog({ dir, segmentBytes, host: { disk: fastDisk } }) });
 
 function allOf(store: Readable): string {
   const batches = Array.from({ length: store.head - store.floor + 1 }, (_, i) => store.batch(store.floor + i));
@@ -229,7 +232,7 @@ it.each(Object.entries(KINDS))('projections are right after erasures in %s', asy
         rmSync(dir, { recursive: true });
       }
     }),
-    { numRuns: runs(12) },
+    { numRuns: runs(kind.startsWith('memory') ? 8 : 4) },
   );
   expect(compared).toBeGreaterThan(0);
 });

@@ -284,6 +284,32 @@ describe('a log of which little is in memory', () => {
     expect(() => again.asOf(40).greeted).toThrow('incomplete at offset 40');
   });
 
+  it('is erased while others write and a projection follows far behind', async () => {
+    await using store = await openStore({ ...definitions, retain: 'all', keep: { batches: 1 }, log: logOf() });
+    await fill(store);
+    using follower = await store.project(greetings, { batches: 1 });
+    const erasing = store.erase({ table: 'people', key: 'p3' });
+    for (let age = 0; age < 30; age++) await store.transact((tx) => tx.people.update('p4', { age }));
+    const { offset } = await erasing;
+    for (const address of addressesOf(3)) expect(filesWith(address)).toEqual([]);
+    await follower.waitFor(store.head);
+    expect([...follower.now().greeted.scan()]).toEqual([...store.now().greeted.scan()]);
+    expect(() => store.asOf(offset - 1).greeted).toThrow('incomplete');
+    expect(store.asOf(23).greeted.size).toBe(3);
+  });
+
+  it('has no conflict between an old erasure and a query of another table', async () => {
+    await using store = await openStore({ ...definitions, retain: 'all', keep: { batches: 1 }, log: logOf() });
+    const put = (id: string, options = {}) => store.transact((tx) => tx.people.put({ id, email: '', age: 1 }), options);
+    await put('p1');
+    await store.erase({ table: 'people', key: 'p1' });
+    for (const id of ['p2', 'p3', 'p4']) await put(id);
+    type Db = ReturnType<typeof store.now>;
+    await put('p5', { expect: { query: (db: Db) => db.greeted.size, since: 1 } });
+    const query = (db: Db) => db.people.get('p1');
+    await expect(put('p6', { expect: { query, since: 1 } })).rejects.toMatchObject({ code: 'Conflict', offset: 2 });
+  });
+
   it('has declared fields erased in events that were stored under older definitions', async () => {
     const tables = { people };
     const first = await openStore({ tables, events: { Born: t.strict({ who: t.string, y: t.Int }) }, log: logOf() });
