@@ -4,6 +4,7 @@ import { slicedPacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps } from '../../platform/steps.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
+import { STREAMS_TABLE } from '../../txn/stream-state/stream-tables.js';
 import type { StoreParts } from '../store-parts.js';
 import { surplusSnapshots, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
 import { DiskWatch } from './disk-watch.js';
@@ -146,14 +147,14 @@ async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield await Promise.resolve(bytes);
 }
 
-/** Tells a store with event streams once that its log has a limit that it has not chosen. */
-function warnOfStreams({ metadata, feed, settings }: StoreParts): void {
+/** Tells a store with event streams that are not state, once, that its log has a limit that it has not chosen. */
+function warnOfStreams({ engine, metadata, feed, settings }: StoreParts): void {
   const message =
     `this log retains only the last ${DEFAULT_KEEP.batches} batches, so older events are deleted, and \`decideOn\` ` +
     "then fails for their streams. Pass `retain: 'all'`, use `streamsAsState`, or confirm the limit with " +
     '`retain: { batches }`';
   const warn = (): void => {
-    if (metadata.streams.size === 0) return;
+    if (metadata.streams.size <= (engine.tables.get(STREAMS_TABLE)?.rowCountAt(Infinity) ?? 0)) return;
     leave();
     settings.onError(new MemoirError('OptionInvalid', message, { reason: 'StreamsNotRetained', path: 'retain' }));
   };

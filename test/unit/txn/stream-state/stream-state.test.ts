@@ -232,7 +232,7 @@ describe('with a log', () => {
     const medium = new BlockMedium();
     const open = async (options: typeof base) => {
       const log = sharedLog(() => Promise.resolve(medium.open({ random: () => 1 })), { name: 'test', writers: 'many' });
-      const store = await openStore({ ...options, log });
+      const store = await openStore({ ...options, log, onError: () => {} });
       onTestFinished(() => store.close());
       return store;
     };
@@ -243,6 +243,16 @@ describe('with a log', () => {
     expect([centsIn(one.stream('a')), one.stateHash()]).toEqual([[1, 1], two.stateHash()]);
     const write = async () => without.transact((tx) => tx.accounts.put({ id: 'a', cents: 1 }));
     expect((await rejectionOf(write())).code).toBe('SchemaIncompatible');
+  });
+
+  it('is no reason to warn of the limit of a shared log, as other streams are', async () => {
+    const errors: unknown[] = [];
+    const log = sharedLog(() => Promise.resolve(new BlockMedium().open()), { name: 'test' });
+    await using store = await openStore({ ...on, streamsAsState: ['a'], log, onError: (error) => errors.push(error) });
+    await pay(store, 'a', 1);
+    expect(errors).toEqual([]);
+    await pay(store, 'b', 1);
+    expect(errors).toMatchObject([{ reason: 'StreamsNotRetained' }]);
   });
 
   it('comes back with a restore, which ends streams that were opened before', async () => {
