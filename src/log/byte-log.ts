@@ -85,7 +85,7 @@ export interface ReadableLog {
 
 /** Read access to a log while another process writes it. The lineage is empty until the log exists. */
 export interface FollowedLog extends ReadableLog {
-  /** The newest entry whose append has erased values from the log; 0 or undefined if there is none. */
+  /** A number that grows with each erasure of values from the log; 0 or undefined if there has been none. */
   readonly erasure?: number;
   /** Checks for new entries. @throws (rejects) `LineageChanged`, `Damaged` */
   look(): Promise<void>;
@@ -116,6 +116,8 @@ export interface LogChange {
 
 /** A log that is being rewritten. Meanwhile, entries can be appended, but no snapshots saved and no entries removed. */
 export interface LogRewrite {
+  /** Where else the values may be, in words. Default: what applies to a folder. */
+  readonly notReached?: readonly string[];
   /**
    * Appends an entry and replaces the others, atomically. Also removes damaged and replaced files that were set aside.
    * Rejects as `append` does.
@@ -177,6 +179,8 @@ export interface ByteLog extends ReadableLog {
   /** What went wrong before the log was opened, if it goes on without entries that it once had. */
   readonly warning?: MemoirError | undefined;
   readonly caps: LogCaps;
+  /** The mean size of the entries of all processes, if the log knows it. Checkpoints are spaced by it. */
+  readonly meanEntryBytes?: number | undefined;
   /** How long the log takes to make entries durable. Default: not measured. */
   readonly syncs?: DurationHistogram;
   /**

@@ -1,7 +1,8 @@
-import type { BlockRange, BlockStore } from '../../src/log/blocks/block-store.js';
+import type { BlockRange, BlockStore, BlockTransaction } from '../../src/log/blocks/block-store.js';
 import { onAbort } from '../../src/platform/abort.js';
 import { MemoirError } from '../../src/platform/errors.js';
 import { platform } from '../../src/platform/platform.js';
+import { SerialQueue } from '../../src/platform/serial-queue.js';
 
 /** Faults between a store and its medium, each with a probability from 0 to 1. */
 export interface BlockFaults {
@@ -26,9 +27,19 @@ export class BlockMedium {
   last = 0;
   /** Makes appends and puts reject with `LogRefused`. */
   isFull = false;
+  readonly transactions = new SerialQueue();
+  /** Resolves when the transaction that has appended a block has ended. */
+  reserved: Promise<unknown> | undefined;
 
   open(faults?: BlockFaults, bytesMax?: number): BlockStore {
     return new MemoryBlockStore(this, faults, bytesMax);
+  }
+
+  /** A store that has `transaction`, so that values can be erased. */
+  openErasable(faults?: BlockFaults): BlockStore {
+    const store = new MemoryBlockStore(this, faults);
+    const transaction: BlockStore['transaction'] = (work) => this.transactions.run(() => store.transact(work));
+    return Object.assign(store, { transaction });
   }
 
   /** Appends a block if it is the next one; otherwise returns the block at this index, if there is one. */
@@ -69,9 +80,10 @@ class MemoryBlockStore implements BlockStore {
     this.#checkSize('block', block);
     await this.#delay();
     const medium = this.#medium;
+    while (medium.reserved !== undefined) await medium.reserved;
     this.#checkSpace();
     if (this.#happens('lateAppends')) {
-      const arrive = (): void => void medium.append(index, block);
+      const arrive = (): void => void (medium.reserved ?? medium.append(index, block));
       // It arrives even if this store is closed by then.
       void this.#delay().then(arrive, arrive);
       throw unknown(index);
@@ -140,6 +152,47 @@ class MemoryBlockStore implements BlockStore {
   async delete(name: string): Promise<void> {
     await this.#delay();
     this.#medium.values.delete(name);
+  }
+
+  /** Collects the writes of some work, and applies them at once. */
+  async transact<A>(work: (tx: BlockTransaction) => Promise<A>): Promise<A> {
+    const medium = this.#medium;
+    const values = new Map(medium.values);
+    const writes: (() => unknown)[] = [];
+    const write = (change: (to: Map<string, Uint8Array>) => unknown): Promise<void> => {
+      change(values);
+      writes.push(() => change(medium.values));
+      return Promise.resolve();
+    };
+    const tx: BlockTransaction = {
+      append: (index, block) => {
+        if (index <= medium.last) return Promise.resolve(this.#stored(index));
+        medium.reserved = medium.transactions.whenIdle().then(() => undefined);
+        writes.push(() => medium.append(index, block));
+        return Promise.resolve(undefined);
+      },
+      put: (name, value) => write((to) => to.set(name, value)),
+      delete: (name) => write((to) => to.delete(name)),
+      get: (name) => Promise.resolve(values.get(name)),
+      list: (prefix) => Promise.resolve([...values.keys()].filter((name) => name.startsWith(prefix)).sort()),
+      replace: async (blocks) => {
+        for (const [index, name] of blocks) {
+          const block = values.get(name)!;
+          writes.push(() => index >= medium.first && medium.blocks.set(index, block));
+          await tx.delete(name);
+        }
+      },
+    };
+    try {
+      await this.#delay();
+      const result = await work(tx);
+      await this.#delay();
+      this.#checkSpace();
+      for (const apply of writes) apply();
+      return result;
+    } finally {
+      medium.reserved = undefined;
+    }
   }
 
   close(): Promise<void> {

@@ -11,6 +11,8 @@ const WAIT_MS_MAX = 1000;
 /** What a new block does not take over from the one before. */
 export type BlockChanges = Partial<BlockHeader & Pick<Block, 'bodies'>>;
 
+export type SendBlock = BlockStore['append'];
+
 /** Appends the blocks of one process, and finds out what has become of those whose answer is lost. */
 export class BlockAppender {
   readonly #store: BlockStore;
@@ -38,6 +40,7 @@ export class BlockAppender {
   async append(
     previous: Block | undefined,
     changes: BlockChanges,
+    send: SendBlock = (...block) => this.#store.append(...block),
   ): Promise<{ readonly block: Block; readonly isOwn: boolean }> {
     const index = (previous?.index ?? 0) + 1;
     const own = {
@@ -56,7 +59,7 @@ export class BlockAppender {
     const found = await this.#resolve(index, async () => {
       if (previous !== undefined && store.matches === undefined && (await isLost(store, previous)))
         throw lostBlockError(previous);
-      return store.append(index, bytes, expected);
+      return send(index, bytes, expected);
     });
     const block = found === undefined ? { ...own, prefix: prefixOf(bytes) } : decodeBlock(found, index);
     if (previous !== undefined && !follows(block, previous)) throw lostBlockError(previous);

@@ -17,18 +17,20 @@ export class BlockFollower extends BlockReader implements FollowedLog {
 
   async look(): Promise<void> {
     const { newest } = this;
-    await this.refresh();
-    if (newest === undefined) return;
-    checkContinues(this.newest!, newest);
+    if (newest === undefined) return this.refresh();
+    const latest = new BlockReader(this.#store);
+    latest.moveTo(newest);
+    await latest.refresh();
     if (await isLost(this.#store, newest)) throw lostBlockError(newest);
+    this.#advance(latest.newest!);
+    await this.findFloor();
   }
 
   async *follow(from: number): AsyncGenerator<Entry, void, undefined> {
     yield* this.read(from);
     for await (const block of this.blocks(this.#closed.signal)) {
       this.checkNext(block);
-      if (this.newest !== undefined) checkContinues(block, this.newest);
-      this.newest = block;
+      this.#advance(block);
       yield* await this.entries(block, from);
     }
   }
@@ -36,6 +38,14 @@ export class BlockFollower extends BlockReader implements FollowedLog {
   async close(): Promise<void> {
     this.#closed.abort();
     await this.#store.close();
+  }
+
+  /** @throws `LineageChanged` */
+  #advance(block: Block): void {
+    if (this.newest === undefined) return this.moveTo(block);
+    checkContinues(block, this.newest);
+    this.checkNotErased(block);
+    this.newest = block;
   }
 
   /** A process that may write renews the lineage. Until then, nothing is appended. */

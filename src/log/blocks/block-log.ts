@@ -1,14 +1,15 @@
 import { DurationHistogram } from '../../platform/duration-histogram.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import type { ByteLog, LogCaps, LogStart, WrittenSchema } from '../byte-log.js';
+import type { ByteLog, LogCaps, LogChange, LogRewrite, LogStart, WrittenSchema } from '../byte-log.js';
 import { lineageAfterCrash } from '../lineage.js';
-import { BlockAppender, type BlockChanges } from './block-appender.js';
+import { BlockAppender, type BlockChanges, type SendBlock } from './block-appender.js';
 import { follows, isLost, renewedError } from './block-chain.js';
 import { BlockReader } from './block-reader.js';
+import { BlockRewrite } from './block-rewrite.js';
 import type { BlockStore } from './block-store.js';
 import { ANY_PROCESS, HEADER_BYTES_MAX, isMarker, LogMoved, type Block } from './block.js';
-import { failureReporter } from './failure-reporter.js';
+import { Warnings } from './warnings.js';
 
 /** The value with the newest request for a turn. */
 const TURN = 'turn';
@@ -17,6 +18,8 @@ export interface TurnRequest {
   /** Different for each request. */
   readonly id: string;
   readonly process: string;
+  /** How long the others are asked to wait for its next append, in ms; 0 for an ordinary turn. */
+  readonly reservedMs: number;
 }
 
 export interface Member {
@@ -34,12 +37,13 @@ export interface Member {
  */
 export class BlockLog extends BlockReader implements ByteLog {
   readonly caps: LogCaps;
+  readonly history?: 'all';
+  readonly rewrite?: (change: LogChange) => Promise<LogRewrite>;
   readonly syncs = new DurationHistogram();
-  /** Reports a failure of background work that is repeated. */
-  readonly report: (error: unknown) => void;
   readonly #store: BlockStore;
   readonly #member: Member;
   readonly #appender: BlockAppender;
+  readonly #warnings = new Warnings();
   #isClosed = false;
   /** That of the database when the log was last refreshed. */
   #timeline: string | undefined;
@@ -55,10 +59,18 @@ export class BlockLog extends BlockReader implements ByteLog {
     super(store);
     this.#store = store;
     this.#member = member;
-    this.report = failureReporter(member.onError);
+    this.#warnings.sendTo(member.onError);
     this.#appender = new BlockAppender(store, member.process);
     this.caps = { bodyBytesMax: store.bytesMax - HEADER_BYTES_MAX, durability: store.durability };
+    if (store.history !== undefined) this.history = store.history;
+    if (store.transaction !== undefined) this.rewrite = (change) => this.#rewrite(change);
   }
+
+  /** Reports a failure of background work that is repeated, once for each cause. */
+  readonly report = (error: unknown): void => {
+    if (!(error instanceof MemoirError)) this.#member.onError(error);
+    else if (error.code !== 'StoreClosed') this.#warnings.add(error);
+  };
 
   /** The process that may append entries; `ANY_PROCESS`, or empty if there is none. */
   get writer(): string {
@@ -71,6 +83,11 @@ export class BlockLog extends BlockReader implements ByteLog {
 
   get mayWrite(): boolean {
     return this.writer === this.process || this.writer === ANY_PROCESS;
+  }
+
+  get meanEntryBytes(): number | undefined {
+    const { counted } = this.newest ?? {};
+    return counted && counted.bytes / counted.entries;
   }
 
   get epoch(): number {
@@ -118,7 +135,7 @@ export class BlockLog extends BlockReader implements ByteLog {
       const lineage = lineageAfterCrash((newest ?? before).lineage, platform.lineage());
       const changes = { lineage, timeline, epoch: Math.max(epoch, this.epoch) + 1 };
       const { block, isOwn } = await this.#appender.append(newest, changes);
-      this.newest = block;
+      this.moveTo(block);
       if (!isOwn) continue;
       this.warning = renewedError(before.head, block);
       return this.shelf.deleteOrphans();
@@ -127,16 +144,32 @@ export class BlockLog extends BlockReader implements ByteLog {
 
   async append(bodies: readonly Uint8Array[], schema: WrittenSchema): Promise<void> {
     this.#checkOpen();
-    if (!this.mayWrite) throw new LogMoved(this.newest?.index ?? 0);
-    await this.saveSchema(schema);
     for (let from = 0; from < bodies.length;) {
       const group = this.#groupFrom(bodies, from);
-      const start = platform.elapsed();
-      const head = this.head + group.length;
-      await this.#put({ head, schema: schema.fingerprint, bodies: group, endsTurn: this.onAppend() });
-      this.syncs.record(platform.elapsed() - start);
+      await this.#appendEntries({ bodies: group }, schema);
       from += group.length;
     }
+  }
+
+  async #appendEntries(changes: BlockChanges, schema: WrittenSchema, send?: SendBlock): Promise<void> {
+    this.#checkOpen();
+    if (!this.mayWrite) throw new LogMoved(this.newest?.index ?? 0);
+    await this.saveSchema(schema);
+    const start = platform.elapsed();
+    const { bodies = [] } = changes;
+    const head = this.head + bodies.length;
+    const { entries = 0, bytes = 0 } = this.newest?.counted ?? {};
+    const counted = {
+      entries: entries + bodies.length,
+      bytes: bodies.reduce((sum, { length }) => sum + length, bytes),
+    };
+    await this.#put({ ...changes, head, counted, schema: schema.fingerprint, endsTurn: this.onAppend() }, send);
+    this.syncs.record(platform.elapsed() - start);
+  }
+
+  async #rewrite(change: LogChange): Promise<LogRewrite> {
+    const append = this.#appendEntries.bind(this);
+    return BlockRewrite.begin({ store: this.#store, log: this, change, append, report: this.report });
   }
 
   /** Makes this process, or every process, the writer. @throws (rejects) `Conflict` if another block came first */
@@ -159,6 +192,7 @@ export class BlockLog extends BlockReader implements ByteLog {
   accept(block: Block): void {
     if (block.index !== (this.newest?.index ?? 0) + 1 || (this.newest && !follows(block, this.newest))) return;
     this.newest = block;
+    this.erasure = Math.max(this.erasure, block.erasure ?? 0);
     this.onAccepted(block);
   }
 
@@ -183,7 +217,7 @@ export class BlockLog extends BlockReader implements ByteLog {
         if (!(error instanceof LogMoved) || this.isOutdated) throw error;
         const { newest } = await this.latest();
         // The snapshot may be gone.
-        if ((newest?.epoch ?? 0) !== this.epoch) throw error;
+        if ((newest?.epoch ?? 0) !== this.epoch || (newest?.erasure ?? 0) !== this.erasure) throw error;
         const mayWrite = newest?.writer === this.process || newest?.writer === ANY_PROCESS;
         // Batches of other processes are replaced as well, unless the caller took the log to be empty.
         if (!mayWrite || (this.head === 0 && newest.head > 0)) throw error;
@@ -221,13 +255,13 @@ export class BlockLog extends BlockReader implements ByteLog {
   }
 
   /** Asks the processes that append to let this one append, too. */
-  async askForTurn(): Promise<void> {
-    await this.#store.put(TURN, new TextEncoder().encode(`${platform.lineage()} ${this.process}`));
+  async askForTurn(reservedMs = 0): Promise<void> {
+    await this.#store.put(TURN, new TextEncoder().encode(`${platform.lineage()} ${this.process} ${reservedMs}`));
   }
 
   async readTurnRequest(): Promise<TurnRequest | undefined> {
-    const [id, process] = new TextDecoder().decode(await this.#store.get(TURN)).split(' ');
-    return process === undefined ? undefined : { id: id!, process };
+    const [id, process, ms = 0] = new TextDecoder().decode(await this.#store.get(TURN)).split(' ');
+    return process === undefined ? undefined : { id: id!, process, reservedMs: Number(ms) };
   }
 
   onFailure(): void {
@@ -262,13 +296,13 @@ export class BlockLog extends BlockReader implements ByteLog {
   }
 
   /** Appends the next block, which continues the newest one. @throws (rejects) `LogMoved` */
-  async #put(changes: BlockChanges): Promise<void> {
+  async #put(changes: BlockChanges, send?: SendBlock): Promise<void> {
     for (;;) {
       const { newest } = this;
       if (this.isOutdated) throw new LogMoved(newest!.index + 1);
       try {
         const timeline = newest?.timeline ?? this.#timeline;
-        const { block, isOwn } = await this.#appender.append(newest, { ...changes, timeline });
+        const { block, isOwn } = await this.#appender.append(newest, { ...changes, timeline }, send);
         if (!isOwn && !isMarker(block, newest)) throw new LogMoved(block.index);
         this.accept(block);
         if (isOwn) return;

@@ -15,11 +15,13 @@ const VERIFY_MS = 1000;
 /** Reads a replicated log up to the newest block that this process knows. */
 export class BlockReader implements ReadableLog {
   readonly shelf: BlockSnapshots;
+  readonly values: LargeValues;
   readonly #store: BlockStore;
-  readonly #values: LargeValues;
   readonly #schemas = new Map<string, WrittenSchema>();
   /** Undefined if the log is empty. */
   newest: Block | undefined;
+  /** The number of erasures that are reflected in what was read. It can be ahead of that of `newest`. */
+  erasure = 0;
   /** The oldest block that can be read. */
   #firstIndex = 1;
   #floor = 1;
@@ -28,8 +30,8 @@ export class BlockReader implements ReadableLog {
 
   constructor(store: BlockStore) {
     this.#store = store;
-    this.#values = new LargeValues(store);
-    this.shelf = new BlockSnapshots(store, this.#values, () => this.newest);
+    this.values = new LargeValues(store, () => this.erasure);
+    this.shelf = new BlockSnapshots(store, this.values, () => this.newest);
   }
 
   get lineage(): string {
@@ -58,6 +60,7 @@ export class BlockReader implements ReadableLog {
   /** Continues from another block, which need not follow `newest`. */
   moveTo(block: Block | undefined): void {
     this.newest = block;
+    this.erasure = block?.erasure ?? 0;
     this.#outdated = undefined;
     // The database may have lost them, too.
     this.#schemas.clear();
@@ -83,10 +86,16 @@ export class BlockReader implements ReadableLog {
     if (this.newest !== undefined && !follows(block, this.newest)) throw lostBlockError(this.newest);
   }
 
+  /** @throws `LineageChanged` if a block was written by an erasure that has changed what was read before */
+  checkNotErased({ erasure = 0 }: Block): void {
+    if (erasure > this.erasure)
+      throw new MemoirError('LineageChanged', 'values were erased from the log: read it again');
+  }
+
   /** Moves to the newest block. */
   async refresh(): Promise<void> {
     const { last } = await this.#store.range();
-    if (last > (this.newest?.index ?? 0)) this.newest = await readBlock(this.#store, last);
+    if (last > (this.newest?.index ?? 0)) this.moveTo(await readBlock(this.#store, last));
     await this.findFloor();
   }
 
@@ -136,6 +145,7 @@ export class BlockReader implements ReadableLog {
         await this.#checkKept(last);
         throw new MemoirError('Damaged', `block ${block.index} was appended after a block that the database had lost`);
       }
+      this.checkNotErased(block);
       yield (previous = block);
     }
   }
@@ -196,10 +206,8 @@ export class BlockReader implements ReadableLog {
     const { fingerprint } = schema;
     if (this.#schemas.has(fingerprint)) return;
     const bytes = encodeSchema(schema);
-    const stored = await this.#values.get(schemaName(fingerprint)).catch((error: unknown) => {
-      if (!(error instanceof MemoirError) || error.code !== 'Damaged') throw error;
-    });
-    if (stored === undefined) await this.#values.put(schemaName(fingerprint), once(bytes));
+    if ((await this.values.getIfIntact(schemaName(fingerprint))) === undefined)
+      await this.values.put(schemaName(fingerprint), [bytes]);
     this.#schemas.set(fingerprint, schema);
   }
 
@@ -228,7 +236,7 @@ export class BlockReader implements ReadableLog {
   async #schemaOf(fingerprint: string): Promise<WrittenSchema> {
     let schema = this.#schemas.get(fingerprint);
     if (schema === undefined) {
-      const bytes = await this.#values.get(schemaName(fingerprint));
+      const bytes = await this.values.get(schemaName(fingerprint));
       if (bytes === undefined) throw new MemoirError('Damaged', `the log has no schema ${fingerprint}`);
       schema = decodeSchema(bytes);
       this.#schemas.set(fingerprint, schema);
@@ -251,9 +259,4 @@ function schemaName(fingerprint: string): string {
 
 function isCompacted(error: unknown): boolean {
   return error instanceof MemoirError && error.code === 'OffsetCompacted';
-}
-
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, void, undefined> {
-  await Promise.resolve();
-  yield bytes;
 }

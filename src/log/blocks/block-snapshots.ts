@@ -5,7 +5,7 @@ import type { BlockStore } from './block-store.js';
 import type { Block } from './block.js';
 import type { LargeValues } from './large-values.js';
 
-const FOLDER = 'snapshots/';
+export const SNAPSHOTS = 'snapshots/';
 
 /** Offsets have this many digits in names, so that names sort like offsets. */
 const DIGITS = 16;
@@ -25,16 +25,25 @@ export class BlockSnapshots implements SnapshotStore {
     this.#newest = newest;
   }
 
+  /** What the names of the present generation's snapshots begin with. */
+  get folder(): string {
+    return `${SNAPSHOTS}${this.#generation()}/`;
+  }
+
   async list(): Promise<readonly number[]> {
-    const names = await this.#values.list(`${FOLDER}${this.#generation()}/`);
+    const names = await this.#values.list(this.folder);
     return names.map((name) => Number(name.slice(-DIGITS))).reverse();
   }
 
   async save(offset: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const newest = this.#newest();
     const name = nameOf(this.#generation(), offset);
-    if (newest !== undefined && (await isLost(this.#store, newest))) throw lostBlockError(newest);
-    await this.#values.put(name, chunks, newest && { index: newest.index, id: newest.id });
+    const verified = async function* (store: BlockStore): AsyncGenerator<Uint8Array> {
+      if (newest !== undefined && (await isLost(store, newest))) throw lostBlockError(newest);
+      yield* chunks;
+    };
+    // Without an await before: `put` notes which erasures the state has.
+    await this.#values.put(name, verified(this.#store), newest && { index: newest.index, id: newest.id });
   }
 
   /** Saves the snapshot that a new generation begins with. */
@@ -58,22 +67,28 @@ export class BlockSnapshots implements SnapshotStore {
 
   async prune(before: number, keep: number): Promise<void> {
     const old = (await this.list()).slice(keep).filter((offset) => offset < before);
-    await this.#delete(old);
-    await this.#values.deleteAbandoned();
+    await this.remove(old);
   }
 
   async setAside(offset: number): Promise<void> {
-    await this.#delete([offset]);
+    await this.#values.delete(nameOf(this.#generation(), offset));
+  }
+
+  /** 0 if another process has removed it. */
+  async sizeOf(offset: number): Promise<number> {
+    const name = nameOf(this.#generation(), offset);
+    return (await this.#values.describe(name))?.bytes ?? (await this.#values.getIfIntact(name))?.length ?? 0;
   }
 
   async dropAfter(offset: number): Promise<void> {
-    await this.#delete((await this.list()).filter((of) => of > offset));
+    await this.remove((await this.list()).filter((of) => of > offset));
   }
 
   /** Removes the snapshots of earlier generations. */
   async deleteOthers(): Promise<void> {
-    const present = `${FOLDER}${this.#generation()}/`;
-    for (const name of await this.#values.list(FOLDER)) if (!name.startsWith(present)) await this.#values.delete(name);
+    const present = this.folder;
+    for (const name of await this.#values.list(SNAPSHOTS))
+      if (!name.startsWith(present)) await this.#values.delete(name);
   }
 
   /** Removes the snapshots of blocks that the log has lost. */
@@ -102,11 +117,12 @@ export class BlockSnapshots implements SnapshotStore {
     return this.#newest()?.generation ?? '';
   }
 
-  async #delete(offsets: readonly number[]): Promise<void> {
-    for (const offset of offsets) await this.#values.delete(nameOf(this.#generation(), offset));
+  async remove(offsets: readonly number[]): Promise<void> {
+    for (const offset of offsets) await this.setAside(offset);
+    await this.#values.deleteAbandoned();
   }
 }
 
 function nameOf(generation: string, offset: number): string {
-  return `${FOLDER}${generation}/${String(offset).padStart(DIGITS, '0')}`;
+  return `${SNAPSHOTS}${generation}/${String(offset).padStart(DIGITS, '0')}`;
 }

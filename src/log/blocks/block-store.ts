@@ -18,6 +18,10 @@ export interface BlockStore {
    * newest blocks.
    */
   readonly isLinearizable: boolean;
+  /** `all` if the log retains its whole history by default. That needs room, and `transaction` for erasure. */
+  readonly history?: 'all';
+  /** Where the database may keep erased values, in words, for the receipt of `erase`. */
+  readonly notReached?: readonly string[];
 
   /**
    * Appends a block, if the one before it is the last one.
@@ -67,10 +71,28 @@ export interface BlockStore {
   /** Removes a value, if there is one. */
   delete(name: string): Promise<void>;
 
+  /**
+   * Runs work so that all of its writes take effect, or none. A log needs it for `erase`. The transactions on a log run
+   * one after the other. The work may run again if a connection is lost, and makes no other calls of this store.
+   *
+   * @throws (rejects) a `MemoirError` of the work; `OutcomeUnknown` if it may have been committed, else `LogRefused`
+   */
+  transaction?<A>(work: (tx: BlockTransaction) => Promise<A>): Promise<A>;
+
   /** Sets the function that gets problems for which no call rejects. A store passes them to its `onError`. */
   onWarning?(tell: (warning: MemoirError) => void): void;
 
   close(): Promise<void>;
+}
+
+/** The calls within a `transaction`. Its `put` also takes values above `bytesMax`: a rewritten block can be larger. */
+export interface BlockTransaction extends Pick<BlockStore, 'append' | 'put' | 'get' | 'list' | 'delete'> {
+  /**
+   * Replaces blocks by values, which are removed. A block that was compacted stays removed.
+   *
+   * @param blocks by index, the name of the value
+   */
+  replace(blocks: ReadonlyMap<number, string>): Promise<void>;
 }
 
 /** Tells a block from another one that got the same index after the database had lost it. */

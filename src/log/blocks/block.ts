@@ -34,6 +34,10 @@ export interface BlockHeader {
   readonly timeline?: string | undefined;
   /** How often the lineage was renewed because the database had lost the end of the log, or may have. */
   readonly epoch?: number;
+  /** The number of erasures before it, or of the one that has written it. */
+  readonly erasure?: number;
+  /** The entries of the log so far, and their size. Older releases do not count theirs. */
+  readonly counted?: { readonly entries: number; readonly bytes: number };
 }
 
 /** A group of entries in a replicated log. */
@@ -101,7 +105,8 @@ export function continues(block: Block, earlier: Block): boolean {
 
 /** Another process has appended to the log, so this one has to read its block before it can append. */
 export class LogMoved extends MemoirError {
-  constructor(index: number) {
-    super('Conflict', `another process has appended block ${index} to the log`);
+  /** @param what the index of its block, or a message */
+  constructor(what: number | string) {
+    super('Conflict', typeof what === 'string' ? what : `another process has appended block ${what} to the log`);
   }
 }

@@ -2,6 +2,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { BlockRef } from './block-chain.js';
 import type { BlockStore } from './block-store.js';
+import { unlessErased } from './erasure-fence.js';
 
 /** Parts that are read at the same time. */
 const READ_AHEAD = 4;
@@ -10,18 +11,19 @@ const READ_AHEAD = 4;
 const ABANDONED_MS = 86_400_000;
 
 /** What the names of descriptions and of parts begin with. */
-const NAMES = 'large/';
-const PARTS = 'parts/';
+export const NAMES = 'large/';
+export const PARTS = 'parts/';
 
 export interface Description {
   readonly parts: string;
   readonly count: number;
+  /** The size of the value. Older releases do not record it. */
+  readonly bytes?: number;
   /** The value is only valid while the log has this block. */
   readonly block?: BlockRef | undefined;
 }
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
+type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /**
  * Stores values of any size in a `BlockStore`: parts first, then a small value that names them. So a value is complete
@@ -29,34 +31,59 @@ const decoder = new TextDecoder();
  */
 export class LargeValues {
   readonly #store: BlockStore;
+  readonly #erasures: () => number;
 
-  constructor(store: BlockStore) {
+  /** @param erasures returns the number of erasures that this process has applied */
+  constructor(store: BlockStore, erasures: () => number) {
     this.#store = store;
+    this.#erasures = erasures;
   }
 
-  async put(name: string, chunks: AsyncIterable<Uint8Array>, block?: BlockRef): Promise<void> {
+  /** @throws (rejects) `LogMoved` if another process has erased values from the log */
+  async put(name: string, chunks: Chunks, block?: BlockRef): Promise<void> {
+    const erasures = this.#erasures();
     const previous = await this.describe(name);
-    const parts = `${PARTS}${platform.clock()}-${platform.lineage()}`;
-    let count = 0;
-    for await (const part of inParts(chunks, this.#store.bytesMax)) await this.#store.put(`${parts}/${count++}`, part);
-    await this.#store.put(NAMES + name, encoder.encode(JSON.stringify({ parts, count, block } satisfies Description)));
+    const description = encodeDescription({ ...(await this.putParts(chunks, erasures)), block });
+    await unlessErased(this.#store, erasures, (to) => to.put(NAMES + name, description));
     if (previous !== undefined) await this.#deleteParts(previous);
+  }
+
+  /** Stores the parts of a value that has no name yet. */
+  async putParts(chunks: Chunks, erasures: number): Promise<Description> {
+    const parts = newPartsName();
+    let [count, bytes] = [0, 0];
+    for await (const part of inParts(chunks, this.#store.bytesMax)) {
+      const name = `${parts}/${count++}`;
+      bytes += part.length;
+      await unlessErased(this.#store, erasures, (to) => to.put(name, part));
+    }
+    return { parts, count, bytes };
   }
 
   /** @throws (rejects) `Damaged` */
   async get(name: string): Promise<Uint8Array | undefined> {
     const found = await this.describe(name);
     if (found === undefined) return undefined;
-    const { parts, count } = found;
+    const names = partNames(found);
     const all: (Uint8Array | undefined)[] = [];
-    while (all.length < count) {
-      const names = Array.from({ length: Math.min(READ_AHEAD, count - all.length) }, (_, i) => all.length + i);
-      all.push(...(await Promise.all(names.map(async (part) => this.#store.get(`${parts}/${part}`)))));
+    while (all.length < names.length) {
+      const next = names.slice(all.length, all.length + READ_AHEAD);
+      all.push(...(await Promise.all(next.map(async (part) => this.#store.get(part)))));
     }
     if (!all.includes(undefined)) return concat(all as readonly Uint8Array[]);
     // They are gone if the value was replaced or deleted in the meantime.
-    if (!this.#store.isLinearizable || (await this.describe(name))?.parts !== parts) return undefined;
+    if (!this.#store.isLinearizable || (await this.describe(name))?.parts !== found.parts) return undefined;
     throw new MemoirError('Damaged', `the database has lost a part of ${name}`);
+  }
+
+  /** Undefined also if parts of the value are lost. */
+  async getIfIntact(name: string): Promise<Uint8Array | undefined> {
+    try {
+      return await this.get(name);
+    } catch (error) {
+      if (error instanceof MemoirError && error.code === 'Damaged') return undefined;
+      throw error;
+    }
   }
 
   /** The names that start with a prefix, in ascending order. */
@@ -81,22 +108,35 @@ export class LargeValues {
     for (const name of abandoned) if (!used.has(name.slice(0, name.lastIndexOf('/')))) await this.#store.delete(name);
   }
 
-  async describe(name: string): Promise<Description | undefined> {
-    const bytes = await this.#store.get(NAMES + name);
+  async describe(name: string, from: Pick<BlockStore, 'get'> = this.#store): Promise<Description | undefined> {
+    const bytes = await from.get(NAMES + name);
     if (bytes === undefined) return undefined;
     try {
-      return JSON.parse(decoder.decode(bytes)) as Description;
+      return JSON.parse(new TextDecoder().decode(bytes)) as Description;
     } catch (cause) {
       throw new MemoirError('Damaged', `the value ${name} is not the description of a large value`, { cause });
     }
   }
 
-  async #deleteParts({ parts, count }: Description): Promise<void> {
-    for (let part = 0; part < count; part++) await this.#store.delete(`${parts}/${part}`);
+  async #deleteParts(description: Description): Promise<void> {
+    for (const name of partNames(description)) await this.#store.delete(name);
   }
 }
 
-async function* inParts(chunks: AsyncIterable<Uint8Array>, size: number): AsyncGenerator<Uint8Array> {
+/** What the names of some values begin with that `deleteAbandoned` removes unless a description refers to them. */
+export function newPartsName(): string {
+  return `${PARTS}${platform.clock()}-${platform.lineage()}`;
+}
+
+export function partNames({ parts, count }: Description): readonly string[] {
+  return Array.from({ length: count }, (_, part) => `${parts}/${part}`);
+}
+
+export function encodeDescription(description: Description): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(description));
+}
+
+async function* inParts(chunks: Chunks, size: number): AsyncGenerator<Uint8Array> {
   let part = new Uint8Array(size);
   let filled = 0;
   for await (const chunk of chunks) {

@@ -112,8 +112,9 @@ export class LogRetention {
   #logSizes(): LogSizes {
     const { archive, log } = this.#parts;
     const { batches, bytes } = this.#appended;
-    // Without an index, all batches are taken to be like those of this process.
-    const estimate = (offset: number): number => ((log.head + 1 - offset) * bytes) / Math.max(1, batches);
+    // Without an index, all batches are taken to have the mean size: that of the log, or else of this process.
+    const mean = log.meanEntryBytes ?? bytes / Math.max(1, batches);
+    const estimate = (offset: number): number => (log.head + 1 - offset) * mean;
     return {
       start: log.floor - 1,
       bytesFrom: (offset) => archive.indexed?.bytesFrom(offset) ?? estimate(offset),

@@ -105,7 +105,8 @@ async function erase(
   } finally {
     end(true);
   }
-  return { ...receiptOf(attempt, scrubber, scrubber.last), at, files: cloneData(files) };
+  const notReached = [...(rewrite?.notReached ?? NOT_REACHED)];
+  return { ...receiptOf(attempt, scrubber, scrubber.last), at, files: cloneData(files), notReached };
 }
 
 interface Committed {

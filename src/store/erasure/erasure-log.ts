@@ -23,6 +23,8 @@ export interface ErasureLog extends BatchSource {
   repeat?<A>(step: () => Promise<A>): Promise<A>;
   /** Commits the batch that `append` makes together with the prepared files. */
   commit(append: () => AnyBatch, rewrite: LogRewrite | undefined): RewrittenFiles | Promise<RewrittenFiles>;
+  /** Runs the step that calls `commit`, again if another process that shares the log was first. */
+  repeat?<A>(step: () => Promise<A>): Promise<A>;
 }
 
 export const NO_FILES: RewrittenFiles = { rewritten: [], removed: [] };
@@ -68,6 +70,16 @@ export class AppendedLog implements Pick<ByteLog, 'caps' | 'append'> {
     } finally {
       this.#next = undefined;
     }
+  }
+
+  /** Whether the entry at an offset is committed with the rewritten log. */
+  isErasure(offset: number): boolean {
+    return this.#next?.offset === offset;
+  }
+
+  /** Must be called when the batches from an offset on are reverted: others will get their offsets. */
+  revertFrom(offset: number): void {
+    if (this.#next !== undefined && this.#next.offset >= offset) this.#next = undefined;
   }
 
   /** Appends a body before it returns. Returns false for that of an erasure, which takes longer. */
@@ -151,7 +163,7 @@ async function* wantedEntries(
 /** The error for a log whose entries cannot be replaced. */
 export function refusedError(): MemoirError {
   const message =
-    'this log cannot be rewritten, so nothing can be erased from it. Use `fileLog`; for a log that processes share, ' +
+    'this log cannot be rewritten, so nothing can be erased from it. Use `fileLog` or `postgresLog`; otherwise, ' +
     'restore a snapshot that was made after the row was changed: it replaces the whole log';
   return new MemoirError('OptionInvalid', message, { path: 'log' });
 }

@@ -27,6 +27,9 @@ const REQUESTS_MS = 40;
 /** A process has this many times the usual time to begin its turn, and half of it to continue. */
 const PATIENCE = 4;
 
+/** The longest wait for a process that has reserved the next append, in ms. */
+const RESERVED_MS_MAX = 20_000;
+
 /** The weight of the newest turn in the average. */
 const WEIGHT = 1 / 4;
 
@@ -59,6 +62,8 @@ export class AppendTurns {
   /** When this process last looked for a request, and the id of the one that it found. */
   #lookedAt = -Infinity;
   #found: string | undefined;
+  /** The process that has reserved the next append, which may be this one. */
+  #reserved: { readonly process: string; readonly until: number } | undefined;
   /** Exists while something waits. */
   #changed: Cancellation | undefined;
   #waiting: Promise<void> | undefined;
@@ -74,6 +79,7 @@ export class AppendTurns {
       this.#appendMs += (now - this.#appendingAt - this.#appendMs) * WEIGHT;
     }
     this.#active.set(process, now);
+    if (process === this.#reserved?.process && process !== this.#log.process) this.#reserved = undefined;
     if (process !== this.#last) {
       const turnMs = now - this.#lastAt;
       if (turnMs < MEETING_MS) {
@@ -110,6 +116,22 @@ export class AppendTurns {
     void this.#log.askForTurn().then(succeed, this.#log.report).finally(end);
   }
 
+  /**
+   * Asks the others to wait for an append that takes longer to prepare than a turn. They may append once more before
+   * they see that, so there is time for several attempts.
+   */
+  async reserve(attemptMs: number): Promise<void> {
+    this.#reserved = { process: this.#log.process, until: 0 };
+    await this.#log.askForTurn(Math.ceil(3 * (attemptMs + REQUESTS_MS))).catch(this.#log.report);
+  }
+
+  /** Withdraws a reservation, so that no process finds it later. */
+  release(): void {
+    if (this.#reserved?.process !== this.#log.process) return;
+    this.#reserved = undefined;
+    void this.#log.askForTurn().catch(this.#log.report);
+  }
+
   /** Resolves when a transaction can run with a good chance that it need not run again. */
   async ready(): Promise<void> {
     if (this.#readyInMs() <= 0) return;
@@ -119,7 +141,7 @@ export class AppendTurns {
 
   /** Resolves when it is this process's turn. */
   async next(): Promise<void> {
-    if (platform.elapsed() - this.#lookedAt > REQUESTS_MS) void this.#look();
+    void this.#look();
     await this.#wait(() => this.#turnInMs());
   }
 
@@ -136,6 +158,7 @@ export class AppendTurns {
 
   /** Gives a turn to a process that has asked for one. */
   async #look(): Promise<void> {
+    if (platform.elapsed() - this.#lookedAt <= REQUESTS_MS) return;
     this.#lookedAt = Infinity;
     // A database that does not answer will not accept appends either.
     const request = await this.#log.readTurnRequest().catch(this.#log.report);
@@ -145,6 +168,13 @@ export class AppendTurns {
     if (request.process === this.#log.process) return;
     this.#active.set(request.process, this.#lookedAt);
     this.#conflictAt = this.#lookedAt;
+    if (request.process === this.#reserved?.process) this.#reserved = undefined;
+    // Of two processes that reserve, the faster one appends.
+    if (request.reservedMs > 0 && this.#reserved?.process !== this.#log.process)
+      this.#reserved = {
+        process: request.process,
+        until: this.#lookedAt + Math.min(request.reservedMs, RESERVED_MS_MAX),
+      };
     this.#notify();
   }
 
@@ -155,6 +185,8 @@ export class AppendTurns {
 
   async #wait(remainingMs: () => number): Promise<void> {
     for (let ms = remainingMs(); ms > 0; ms = remainingMs()) {
+      // The reservation may have been withdrawn.
+      if (this.#reserved !== undefined) void this.#look();
       this.#changed ??= new Cancellation();
       await platform.wait(ms, this.#changed);
     }
@@ -168,6 +200,8 @@ export class AppendTurns {
   }
 
   #turnInMs(): number {
+    const reservedMs = (this.#reserved?.until ?? 0) - platform.elapsed();
+    if (reservedMs > 0) return Math.min(reservedMs, REQUESTS_MS);
     if (!this.#isContended()) return 0;
     const { process } = this.#log;
     const isMine = this.#last === process && !this.#isOver;

@@ -3,6 +3,7 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { renewedError } from '../../log/blocks/block-chain.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
+import type { BlockReader } from '../../log/blocks/block-reader.js';
 import { continues, isMarker, LogMoved, type Block } from '../../log/blocks/block.js';
 import type { Entry } from '../../log/byte-log.js';
 import { onAbort } from '../../platform/abort.js';
@@ -12,17 +13,29 @@ import { ignoreRejection } from '../../platform/promises.js';
 import { settlesWithin } from '../../platform/settles-within.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import { MemoryCommitter } from '../../txn/commit/committer.js';
+import type { StoreErasure } from '../erasure/erasure-plan.js';
 import { entryDecoder } from '../recovery/read-log.js';
 import { logReadOptions } from '../recovery/recover-store.js';
-import { replaceState } from '../recovery/restore.js';
+import { replaceHistory, replaceState } from '../recovery/restore.js';
 import { BatchApplier } from '../replication/batch-applier.js';
-import { readState } from '../replication/read-state.js';
+import { readHistory, readState } from '../replication/read-state.js';
 import type { StoreParts } from '../store-parts.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import type { WriterElection } from './writer-election.js';
 
 /** The wait before a log is followed again that the database has refused to read, in ms. */
 const RETRY_MS = 100;
+
+/** Blocks that are applied in one step with a state that was read again after an erasure. */
+const BLOCKS_AHEAD = 1000;
+
+/** Tells work that is under way of an erasure whose values this process does not know. */
+const FOREIGN_ERASURE: StoreErasure = {
+  batch: (batch) => batch,
+  meta: (meta) => meta,
+  text: () => 'erased',
+  plans: () => [],
+};
 
 /** True for errors about entries and snapshots that were removed or replaced, perhaps while they were read. */
 export function isOutdatedRead(error: unknown): boolean {
@@ -49,6 +62,8 @@ export class BlockReceiver {
   #decoder: { readonly tables: number; readonly decode: (entry: Entry) => AnyBatch } | undefined;
   /** How often the log was read again. */
   reloads = 0;
+  /** Resolves when the state may be replaced. Called while no append is in progress. */
+  beforeReload = (): Promise<void> => Promise.resolve();
 
   /** @param hasCalls whether this process has transactions that have not ended */
   constructor(receiver: BlockReceiverParts, hasCalls: () => boolean) {
@@ -137,7 +152,7 @@ export class BlockReceiver {
   }
 
   async #receive(block: Block): Promise<void> {
-    const { log, queue, election, schedule, parts } = this.#parts;
+    const { log, queue, election } = this.#parts;
     const newest = log.newest!;
     if (block.index <= newest.index) return;
     log.checkNext(block);
@@ -155,7 +170,14 @@ export class BlockReceiver {
     log.checkNext(block);
     if (!continues(block, log.newest!) || block.index > index + 1)
       throw new MemoirError('LineageChanged', 'another process has restored the log, or renewed its lineage');
-    const batches = await this.#decode(block);
+    log.checkNotErased(block);
+    this.#apply(block, await log.entries(block));
+  }
+
+  /** Applies the block after the newest one, while the queue is suspended. */
+  #apply(block: Block, entries: readonly Entry[]): void {
+    const { log, queue, election, schedule, parts } = this.#parts;
+    const batches = this.#decode(entries);
     parts.feed.after(() => {
       queue.takeBack(() => new LogMoved(block.index));
       for (const [i, batch] of batches.entries()) {
@@ -175,10 +197,8 @@ export class BlockReceiver {
     election.update();
   }
 
-  async #decode(block: Block): Promise<readonly AnyBatch[]> {
-    const { log, parts } = this.#parts;
-    const { metadata, engine } = parts;
-    const entries = await log.entries(block);
+  #decode(entries: readonly Entry[]): readonly AnyBatch[] {
+    const { metadata, engine } = this.#parts.parts;
     const tables = engine.tables.size;
     // A table was added.
     if (this.#decoder?.tables !== tables) this.#decoder = { tables, decode: this.#createDecoder() };
@@ -202,13 +222,18 @@ export class BlockReceiver {
   async #reload(): Promise<void> {
     const { log, queue, parts, election } = this.#parts;
     await queue.suspend();
+    await this.beforeReload();
     // `log` moves together with the state: an append after unread blocks would damage the log.
     const latest = await log.latest();
+    if (await this.#reloadErased(latest)) return;
     const state = await readState(parts, latest);
     const [before, newest] = [log.newest!, latest.newest!];
+    const isErased = latest.erasure !== log.erasure;
     log.moveTo(newest);
     queue.takeBack(() => new LogMoved(newest.index));
+    const end = isErased ? parts.erasures.begin(FOREIGN_ERASURE) : undefined;
     replaceState(parts, state, log.lineage, !continues(newest, before));
+    end?.(true);
     this.reloads++;
     queue.resume();
     this.advanced();
@@ -218,6 +243,31 @@ export class BlockReceiver {
       parts.settings.onError(renewedError(before.head, newest));
     }
     await log.findFloor();
+  }
+
+  /**
+   * Replaces the state and the history by the same ones without what another process has erased, so that streams go on.
+   * The log does not say which values those were. Returns false if the log has changed in other ways, too.
+   */
+  async #reloadErased(latest: BlockReader): Promise<boolean> {
+    const { log, queue, parts } = this.#parts;
+    if (log.isOutdated || latest.erasure === log.erasure || !continues(latest.newest!, log.newest!)) return false;
+    const same = await readHistory(parts, latest);
+    if (same === undefined) return false;
+    // Projections lack some rows until the batch of the erasure, so readers should not get a turn before it.
+    const next: (readonly [Block, readonly Entry[]])[] = [];
+    for await (const block of latest.readBlocks(log.newest!.index + 1))
+      if (next.push([block, await latest.entries(block)]) === BLOCKS_AHEAD) break;
+    queue.takeBack(() => new LogMoved(latest.newest!.index));
+    const end = parts.erasures.begin(FOREIGN_ERASURE);
+    replaceHistory(parts, same.state, same.history);
+    end(true);
+    log.erasure = latest.erasure;
+    this.reloads++;
+    for (const [block, entries] of next) if (block.index > log.newest!.index) this.#apply(block, entries);
+    queue.resume();
+    this.advanced();
+    return true;
   }
 
   /** Resolves when a block is applied, or when the log was read again: it may then end before that index. */

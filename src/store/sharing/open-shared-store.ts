@@ -5,10 +5,11 @@ import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import { settlesWithin } from '../../platform/settles-within.js';
 import { revertBatch } from '../../projections/tables/apply-batch.js';
-import { CommitQueue } from '../../txn/commit/commit-queue.js';
+import { CommitQueue, type CommitQueueParts } from '../../txn/commit/commit-queue.js';
 import type { LogSharing } from '../../txn/commit/log-sharing.js';
 import { StateHashHistory } from '../../txn/metadata/state-hash-history.js';
 import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
+import { AppendedLog } from '../erasure/erasure-log.js';
 import { followStore } from '../projections/follow-store.js';
 import { checkReferencesInSlices } from '../recovery/check-stored-references.js';
 import { initializeLog } from '../recovery/initialize-log.js';
@@ -52,20 +53,24 @@ export async function openSharedStore(
     const turns = new AppendTurns(log);
     log.onAppend = () => turns.recordStart();
     const schedule = new SnapshotSchedule(plan.snapshotEvery, SNAPSHOT_LIMITS);
+    const appendedLog = new AppendedLog(log, false);
     const sharing: LogSharing = {
       turn: async () => (log.writer === ANY_PROCESS ? turns.next() : undefined),
       revert: (batches) => {
         turns.recordConflict();
+        appendedLog.revertFrom(batches[0]!.offset);
         revertPending(parts, batches);
       },
+      isSeparate: (offset) => appendedLog.isErasure(offset),
       lastFailure: () => log.lastFailure,
       timeoutMs: plan.timeoutMs,
     };
-    const { parts, archive, queue } = await recover(settings, log, schedule, { sharing, pendingBytesMax });
+    const queueParts = { durableLog: appendedLog, sharing, pendingBytesMax };
+    const { parts, archive, queue } = await recover(settings, log, schedule, queueParts);
     const isOutdated = pendingUpgrades(parts).length > 0;
     if (!isOutdated) await checkReferencesInSlices(parts.engine, settings);
     settings.constraints.enforceIn(parts.engine);
-    const writer = new DurableWriter({ parts, archive, queue, durableLog: log, schedule, plan });
+    const writer = new DurableWriter({ parts, archive, queue, durableLog: log, appendedLog, schedule, plan });
     const { onError } = settings;
     const prepare = async (): Promise<void> => shared.prepare();
     const election = new WriterElection({ log, plan, prepare, onError });
@@ -121,7 +126,7 @@ async function recover(
   settings: StoreSettings,
   log: BlockLog,
   schedule: SnapshotSchedule,
-  options: { readonly sharing: LogSharing; readonly pendingBytesMax: number },
+  options: Pick<CommitQueueParts, 'durableLog' | 'sharing' | 'pendingBytesMax'>,
 ): Promise<RecoveredStore & { readonly queue: CommitQueue }> {
   const { idWindow, stateHash } = settings;
   for (let left = ATTEMPTS; ; left--) {
@@ -131,8 +136,7 @@ async function recover(
       const recovered = await recoverStore({
         ...{ settings, durableLog: log, schedule },
         allMetadata: [metadata, new StoreMetadata(idWindow, undefined, metadata)],
-        createCommitter: (init) =>
-          (queue = new CommitQueue({ ...init, ...options, durableLog: log, randomId: platform.lineage })),
+        createCommitter: (init) => (queue = new CommitQueue({ ...init, ...options, randomId: platform.lineage })),
       });
       return { ...recovered, queue: queue! };
     } catch (error) {

@@ -5,6 +5,7 @@ import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import type { VerifiedSnapshot } from '../../projections/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { ErasureLog } from '../erasure/erasure-log.js';
 import { ProjectionRebuilder } from '../projections/projection-rebuilder.js';
 import type { RestoreOptions } from '../types/options.js';
 import { missingUpgrades } from '../upgrades/pending-upgrades.js';
@@ -13,6 +14,7 @@ import type { DurableWriter } from '../writers/durable-writer.js';
 import type { StoreWriter } from '../writers/store-writer.js';
 import type { AppendTurns } from './append-turns.js';
 import { BlockReceiver, type BlockReceiverParts } from './block-receiver.js';
+import { sharedErasureLog } from './shared-erasure.js';
 
 export interface SharedWriterParts extends BlockReceiverParts {
   readonly writer: DurableWriter;
@@ -32,6 +34,8 @@ export class SharedWriter implements StoreWriter {
   #closed: Promise<void> | undefined;
   readonly #markers = new SerialQueue();
   #nextMarker: Promise<void> | undefined;
+  /** Resolves when the call has ended that the others wait for. */
+  #alone: Promise<unknown> | undefined;
   #upgradeFailure: { readonly error: unknown } | undefined;
 
   constructor(shared: SharedWriterParts) {
@@ -83,6 +87,14 @@ export class SharedWriter implements StoreWriter {
 
   get hasQueuedCalls(): boolean {
     return this.#calls.size > 0;
+  }
+
+  get erasureLog(): ErasureLog | undefined {
+    const { writer, log } = this.#parts;
+    if (log.rewrite === undefined) return undefined;
+    const repeat = <A>(step: () => Promise<A>): Promise<A> => this.#repeatAlone(step);
+    const sync = (): Promise<void> => this.sync();
+    return sharedErasureLog(writer.erasureLog!, { blocks: log, receiver: this.#receiver, repeat, sync });
   }
 
   checkWritable(): void {
@@ -190,29 +202,49 @@ export class SharedWriter implements StoreWriter {
   }
 
   /** Runs a transaction again until no other process was first. @throws `LogRefused` if another process writes alone */
-  #repeat<A>(attempt: () => Promise<A>): Promise<A> {
+  #repeat<A>(attempt: () => Promise<A>, isAlone = false): Promise<A> {
     const { election } = this.#parts;
     const call = this.#attempts(() => {
       election.checkWriter();
       return attempt();
-    });
+    }, isAlone);
     this.#calls.add(call);
     const end = (): void => void this.#calls.delete(call);
     call.then(end, end);
     return call;
   }
 
-  async #attempts<A>(attempt: () => Promise<A>): Promise<A> {
+  /** Like `#repeat`, for an attempt that takes long. Other calls wait, and after a conflict, other processes do. */
+  async #repeatAlone<A>(attempt: () => Promise<A>): Promise<A> {
+    // Closing does not wait for calls that begin after it.
+    if (this.#closed !== undefined) throw new MemoirError('StoreClosed', 'the store is closed');
+    const { queue, turns, log } = this.#parts;
+    let lostMs: number | undefined;
+    const call = this.#repeat(async () => {
+      if (lostMs !== undefined && log.writer === ANY_PROCESS) await turns.reserve(lostMs);
+      await queue.waitForPending(false);
+      const start = platform.elapsed();
+      return attempt().finally(() => (lostMs = platform.elapsed() - start));
+    }, true);
+    this.#alone = Promise.allSettled([call]).finally(() => {
+      this.#alone = undefined;
+      turns.release();
+    });
+    return call;
+  }
+
+  async #attempts<A>(attempt: () => Promise<A>, isAlone = false): Promise<A> {
     const { turns, log } = this.#parts;
     for (;;) {
       if (log.writer === ANY_PROCESS) await turns.ready();
       const { epoch } = log;
+      if (this.#alone !== undefined && !isAlone) await this.#alone;
       try {
         return await attempt();
       } catch (error) {
         if (!(error instanceof LogMoved)) throw error;
       }
-      if (log.writer === ANY_PROCESS) turns.ask();
+      if (log.writer === ANY_PROCESS && !isAlone) turns.ask();
       await this.#receiver.whenResumed();
       if (log.epoch !== epoch || log.isOutdated) throw rewoundRefusal();
     }

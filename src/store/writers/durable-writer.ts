@@ -22,7 +22,7 @@ export interface DurableWriterParts extends RecoveredStore {
   /** Appends the batches of transactions to `durableLog`. */
   readonly queue: CommitQueue;
   readonly durableLog: ByteLog;
-  /** `durableLog`, as `queue` appends to it. Undefined for a log that processes share: nothing can be erased there. */
+  /** `durableLog`, as `queue` appends to it. Undefined if nothing can be erased from it. */
   readonly appendedLog?: AppendedLog;
   readonly schedule: SnapshotSchedule;
   readonly plan: LogPlan;

@@ -336,9 +336,10 @@ export class CommitQueue implements Committer {
     const bytesMax = Math.min(GROUP_BYTES, this.#parts.durableLog.caps.bodyBytesMax);
     let bytes = 0;
     let count = 0;
-    for (const { body, written } of this.#pending) {
+    for (const { batch, body, written } of this.#pending) {
       bytes += body.length + 8; // with its length, as `BlockLog` counts
       if (count > 0 && (written !== first.written || bytes > bytesMax)) break;
+      if (this.#parts.sharing?.isSeparate(batch.offset) === true) return this.#pending.slice(0, Math.max(1, count));
       count++;
     }
     return this.#pending.slice(0, count);

@@ -64,6 +64,26 @@ describe.each(['one', 'many'] as const)('effects on a log with %s writers', (wri
     expect(calls).toEqual(['second a3']);
   });
 
+  it('go on after the log has lost its end, and run again if their record was lost', async () => {
+    const medium = new BlockMedium();
+    const calls: string[] = [];
+    const store = await openOn(medium.open(), (id) => void calls.push(id), { writers });
+    await openTicket(store, 'a1');
+    const { last } = medium;
+    await store.effects.idle();
+    await expect.poll(() => medium.last).toBeGreaterThan(last);
+    await settle();
+    medium.lose(medium.last - last);
+    await store.sync();
+    await expect.poll(() => store.role).toBe('writer');
+    await openTicket(store, 'a2');
+    await store.effects.idle();
+    expect([calls, errors.splice(0)]).toEqual([
+      ['a1', 'a1', 'a2'],
+      [expect.objectContaining({ reason: 'LogRewound' })],
+    ]);
+  });
+
   it('go on in another process if theirs dies', async () => {
     const medium = new BlockMedium();
     const handling = gate();
