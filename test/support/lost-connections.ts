@@ -7,7 +7,7 @@ import { LossyProxy } from './lossy-proxy.js';
 
 /** A way to open a store through a proxy, and how its protocol writes a block. */
 export interface ProxiedDatabase {
-  cluster(): DatabaseCluster;
+  cluster(): Pick<DatabaseCluster, 'urls'>;
   open(log: string, proxy: LossyProxy): Promise<BlockStore>;
   encode(block: string): string;
 }

@@ -7,8 +7,10 @@ import { describe, it } from 'vitest';
 import { openStore, table } from '../../../src/index.js';
 import { etcdLog } from '../../../src/log-etcd.js';
 import { jetstreamLog } from '../../../src/log-jetstream.js';
+import { postgresLog } from '../../../src/log-postgres.js';
 import type { SharedLogOptions, SharedLogPlan } from '../../../src/log-shared.js';
 import { DatabaseCluster } from '../../support/database-cluster.js';
+import { PostgresServer } from '../../support/postgres-server.js';
 import { SlowProxy } from '../../support/slow-proxy.js';
 
 interface Engine {
@@ -30,6 +32,12 @@ const engines: readonly Engine[] = [
     name: 'JetStream',
     start: () => DatabaseCluster.start('nats', { nodes: 1 }),
     log: (url, options) => jetstreamLog({ servers: [url], replicas: 1, ...options }),
+    bytesPerByte: 4 / 3,
+  },
+  {
+    name: 'PostgreSQL',
+    start: () => PostgresServer.start().then((server) => ({ urls: [server.url], stop: () => server.stop() })),
+    log: (url, options) => postgresLog({ connectionString: url, ...options }),
     bytesPerByte: 4 / 3,
   },
 ];

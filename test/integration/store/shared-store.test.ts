@@ -7,11 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { openStore } from '../../../src/index.js';
-import { linearizable } from '../../../src/testing.js';
 import { bundleScript } from '../../support/bundle-script.js';
 import { DatabaseCluster } from '../../support/database-cluster.js';
-import { counterModel, openLog, tables, type Engine } from '../../support/sharing/counters.js';
 import { ProcessGroup } from '../../support/sharing/process-group.js';
 import { TestRandom } from '../../support/test-random.js';
 
@@ -24,7 +21,7 @@ const CALM_MS = 1500;
 
 const servers = { etcd: 'etcd', jetstream: 'nats' } as const;
 
-describe.each(['etcd', 'jetstream'] as const)('processes that share a log in %s', (engine: Engine) => {
+describe.each(['etcd', 'jetstream'] as const)('processes that share a log in %s', (engine) => {
   let cluster: DatabaseCluster;
   let script: string;
   beforeAll(async () => {
@@ -40,18 +37,6 @@ describe.each(['etcd', 'jetstream'] as const)('processes that share a log in %s'
     const group = new ProcessGroup(script, { engine, urls: cluster.urls, log, writers, clients, pauseMs: 5 });
     for (let i = 0; i < 3; i++) group.start();
     return group;
-  };
-
-  /** Checks what the processes say at the end, and what is in the log. */
-  const check = async (group: ProcessGroup, log: string, least = 30): Promise<void> => {
-    const states = await group.finish();
-    expect(new Set(states).size, states.join()).toBe(1);
-    await using reader = await openStore({ tables, log: openLog(engine, cluster.urls, { name: log }), readOnly: true });
-    const { additions } = group;
-    expect(additions.size).toBeGreaterThan(least);
-    const rows = new Map([...reader.now().additions.scan()].map(({ id, value }) => [id, value]));
-    for (const [id, value] of additions) expect(rows.get(id), id).toBe(value);
-    expect(linearizable(group.history, counterModel)).toBe(undefined);
   };
 
   it.each(['one', 'many'] as const)(
@@ -99,7 +84,7 @@ describe.each(['etcd', 'jetstream'] as const)('processes that share a log in %s'
             },
           ])();
         }
-        await check(group, log);
+        await group.check();
         console.log(
           `${engine}, ${writers} writing: ${group.additions.size} additions, ` +
             `at most ${Math.round(group.longestSilence)} ms without an answer`,
@@ -128,7 +113,7 @@ describe.each(['etcd', 'jetstream'] as const)('processes that share a log in %s'
         group.start(writer);
       }
       expect(shortest).toBeLessThan(5000);
-      await check(group, log, 10);
+      await group.check(10);
     } finally {
       await group.stop();
     }

@@ -3,6 +3,7 @@ import * as t from 'io-ts';
 import { table } from '../../../src/index.js';
 import { etcdLog } from '../../../src/log-etcd.js';
 import { jetstreamLog } from '../../../src/log-jetstream.js';
+import { postgresLog } from '../../../src/log-postgres.js';
 import type { SharedLogOptions, SharedLogPlan } from '../../../src/log-shared.js';
 import type { SequentialModel } from '../../../src/testing.js';
 
@@ -24,8 +25,9 @@ export const counterModel: SequentialModel<number, CounterInput, number> = {
   about: ({ counter }) => counter,
 };
 
-export type Engine = 'etcd' | 'jetstream';
+export type Engine = 'etcd' | 'jetstream' | 'postgres';
 
 export function openLog(engine: Engine, urls: readonly string[], options: SharedLogOptions): SharedLogPlan {
+  if (engine === 'postgres') return postgresLog({ connectionString: urls[0], ...options });
   return engine === 'etcd' ? etcdLog({ endpoints: urls, ...options }) : jetstreamLog({ servers: urls, ...options });
 }

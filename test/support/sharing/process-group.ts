@@ -2,8 +2,11 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 
-import type { Operation } from '../../../src/testing.js';
-import type { CounterInput } from './counters.js';
+import { expect } from 'vitest';
+
+import { openStore } from '../../../src/index.js';
+import { linearizable, type Operation } from '../../../src/testing.js';
+import { counterModel, openLog, tables, type CounterInput } from './counters.js';
 import type { Line, ProcessOptions } from './counting-process.js';
 
 interface Call {
@@ -77,6 +80,19 @@ export class ProcessGroup {
       return 'hash' in state ? `${state.head} ${state.hash}` : '';
     });
     return Promise.all(states);
+  }
+
+  /** Stops the clients, and checks what the processes say at the end, and what is in the log. */
+  async check(least = 30): Promise<void> {
+    const { engine, urls, log: name } = this.#options;
+    const states = await this.finish();
+    expect(new Set(states).size, states.join()).toBe(1);
+    await using reader = await openStore({ tables, log: openLog(engine, urls, { name }), readOnly: true });
+    const { additions } = this;
+    expect(additions.size).toBeGreaterThan(least);
+    const rows = new Map([...reader.now().additions.scan()].map(({ id, value }) => [id, value]));
+    for (const [id, value] of additions) expect(rows.get(id), id).toBe(value);
+    expect(linearizable(this.history, counterModel)).toBe(undefined);
   }
 
   async stop(): Promise<void> {

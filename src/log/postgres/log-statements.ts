@@ -1,0 +1,192 @@
+import { MemoirError } from '../../platform/errors.js';
+import type { BlockRange, BlockTransaction, ExpectedBlock } from '../blocks/block-store.js';
+import type { Query } from './postgres-client.js';
+import { LOCK_MS, type LogTables } from './postgres-tables.js';
+
+/** Where a log is, and how its appends are announced. */
+export interface LogPlace extends LogTables {
+  readonly name: string;
+  readonly channel: string;
+  /** Marks the notifications of one block store. */
+  readonly sender: string;
+}
+
+export interface BlockPage {
+  readonly blocks: readonly Uint8Array[];
+  /** Whether a limit has ended the page, so that more blocks may follow. */
+  readonly isFull: boolean;
+}
+
+/** A page ends with this number of blocks, or with the block that takes it to this size. */
+const PAGE_BLOCKS = 1000;
+const PAGE_BYTES = 2 ** 20;
+
+/** Blocks that one statement replaces or removes. */
+export const BLOCKS_AT_ONCE = 1000;
+
+const LOCK_TIMEOUT = `set_config('lock_timeout', '${LOCK_MS}', true) is not null`;
+
+/**
+ * The cluster, its timeline, and the table: the first differs after a move to another server, the second after a
+ * promotion or a point-in-time recovery, the third after a dump was restored. The name of a WAL file begins with the
+ * timeline; `pg_control_checkpoint` has the old one until the next checkpoint.
+ */
+function timelineOf(table: string): string {
+  return `concat_ws('/', (select system_identifier from pg_control_system()),
+    left(pg_walfile_name(pg_current_wal_lsn()), 8), ${table}::regclass::oid)`;
+}
+
+/** The SQL of a log. Bytes are read as base64, which does not depend on `bytea_output` and is shorter than hex. */
+export class LogStatements implements BlockTransaction {
+  readonly #query: Query;
+  readonly #place: LogPlace;
+
+  constructor(query: Query, place: LogPlace) {
+    this.#query = query;
+    this.#place = place;
+  }
+
+  /** Block 1 must be appended in a transaction of the log: there is no row to lock. */
+  async append(index: number, block: Uint8Array, previous?: ExpectedBlock): Promise<Uint8Array | undefined> {
+    if (await this.#insert(index, block, previous)) return undefined;
+    const { blocks, name } = this.#place;
+    const [row] = await this.#query(
+      `select index, case when index = $2 then encode(block, 'base64') end
+        from ${blocks} where log = $1 and index >= $2 order by index limit 1`,
+      [name, index],
+    );
+    if (row !== undefined && Number(row[0]) === index) return bytesOf(row[1]!);
+    if (row !== undefined) throw compactedError(index);
+    if (previous === undefined)
+      throw new MemoirError('LogRefused', `PostgreSQL has no block ${index - 1} for block ${index} to follow`);
+    throw new MemoirError('LineageChanged', `PostgreSQL has lost block ${index - 1}, or is on another timeline`);
+  }
+
+  /**
+   * The lock on the previous block keeps it from being compacted meanwhile, which could free this index again. It also
+   * makes a repeated append write WAL, so that its commit waits for the standbys that the first one was waiting for.
+   */
+  async #insert(index: number, block: Uint8Array, previous: ExpectedBlock | undefined): Promise<boolean> {
+    const { blocks, name, channel, sender } = this.#place;
+    const isNext =
+      index === 1
+        ? `not exists (select from ${blocks} where log = $1)`
+        : `exists (select from ${blocks} where log = $1 and index = $2::bigint - 1
+            and substring(block for length($6::bytea)) = $6 for key share)
+          and ($7::text is null or $7 = ${timelineOf('$8')})`;
+    const expected = index === 1 ? [] : [previous?.prefix ?? new Uint8Array(), previous?.timeline, blocks];
+    const rows = await this.#query(
+      `with added as (
+        insert into ${blocks} (log, index, block) select $1::text, $2::bigint, $3::bytea
+        where ${LOCK_TIMEOUT} and ${isNext}
+        on conflict do nothing returning 1)
+      select pg_notify($4, $5) from added`,
+      [name, index, block, channel, sender, ...expected],
+    );
+    return rows.length > 0;
+  }
+
+  async matches(index: number, { prefix, timeline }: ExpectedBlock): Promise<boolean> {
+    const { blocks, name } = this.#place;
+    const [[present, isSame]] = (await this.#query(
+      `select ${timelineOf('$4')}, exists (select from ${blocks}
+        where log = $1 and index = $2 and substring(block for length($3::bytea)) = $3)`,
+      [name, index, prefix, blocks],
+    )) as [[string, string]];
+    return isSame === 't' && (timeline ?? present) === present;
+  }
+
+  async timeline(): Promise<string> {
+    const [row] = await this.#query(`select ${timelineOf('$1')}`, [this.#place.blocks]);
+    return row![0]!;
+  }
+
+  async range(): Promise<BlockRange> {
+    const { blocks, name } = this.#place;
+    // The last column fails on a standby, which may lag behind.
+    const [[first, last]] = (await this.#query(
+      `select min(index), max(index), pg_current_wal_lsn() from ${blocks} where log = $1`,
+      [name],
+    )) as [[string | null, string | null]];
+    return { first: Number(first ?? 1), last: Number(last ?? 0) };
+  }
+
+  /** Some blocks from an index on; none if the log ends before it. @throws (rejects) `OffsetCompacted` */
+  async page(from: number, to = Infinity): Promise<BlockPage> {
+    const { blocks: table, name } = this.#place;
+    const limit = Math.min(PAGE_BLOCKS, to - from + 1);
+    // `length` does not load a block.
+    const rows = await this.#query(
+      `select index, encode(block, 'base64') from (
+        select index, block, sum(length(block)) over (order by index) - length(block) as before
+        from (select index, block from ${table} where log = $1 and index >= $2 order by index limit $3) next) sized
+      where before < ${PAGE_BYTES} order by index`,
+      [name, from, limit],
+    );
+    if (rows.length > 0 && Number(rows[0]![0]) !== from) throw compactedError(from);
+    const gap = rows.findIndex(([index], i) => Number(index) !== from + i);
+    if (gap >= 0) throw new MemoirError('Damaged', `block ${from + gap} of the log ${name} was deleted from ${table}`);
+    const blocks = rows.map(([, block]) => bytesOf(block!));
+    return {
+      blocks,
+      isFull: rows.length === limit || blocks.reduce((sum, { length }) => sum + length, 0) >= PAGE_BYTES,
+    };
+  }
+
+  /** Removes the blocks before an index. The last block stays. */
+  async remove(before: number): Promise<void> {
+    const { blocks, name } = this.#place;
+    await this.#query(
+      `delete from ${blocks} where log = $1 and index < least($2, (select max(index) from ${blocks} where log = $1))`,
+      [name, before],
+    );
+  }
+
+  async replace(replacements: ReadonlyMap<number, string>): Promise<void> {
+    const { blocks, values, name } = this.#place;
+    const all = [...replacements];
+    for (let from = 0; from < all.length; from += BLOCKS_AT_ONCE) {
+      const some = all.slice(from, from + BLOCKS_AT_ONCE);
+      await this.#query(
+        `with staged as (delete from ${values} where log = $1 and name = any ($3) returning name, value)
+        update ${blocks} b set block = staged.value
+        from staged join unnest($2::bigint[], $3::text[]) given (index, name) on given.name = staged.name
+        where b.log = $1 and b.index = any ($2) and b.index = given.index`,
+        [name, some.map(([index]) => index), some.map(([, value]) => value)],
+      );
+    }
+  }
+
+  async put(name: string, value: Uint8Array): Promise<void> {
+    await this.#query(
+      `insert into ${this.#place.values} (log, name, value) select $1::text, $2::text, $3::bytea where ${LOCK_TIMEOUT}
+        on conflict (log, name) do update set value = excluded.value`,
+      [this.#place.name, name, value],
+    );
+  }
+
+  async get(name: string): Promise<Uint8Array | undefined> {
+    const text = `select encode(value, 'base64') from ${this.#place.values} where log = $1 and name = $2`;
+    const [row] = await this.#query(text, [this.#place.name, name]);
+    return row && bytesOf(row[0]!);
+  }
+
+  async list(prefix: string): Promise<readonly string[]> {
+    // '~' is above all characters of names.
+    const text = `select name from ${this.#place.values} where log = $1 and name >= $2 and name < $3 order by name`;
+    return (await this.#query(text, [this.#place.name, prefix, `${prefix}~`])).map(([name]) => name!);
+  }
+
+  async delete(name: string): Promise<void> {
+    await this.#query(`delete from ${this.#place.values} where log = $1 and name = $2`, [this.#place.name, name]);
+  }
+}
+
+/** A copy, because a small `Buffer` shares its memory with others, and its methods differ. */
+function bytesOf(base64: string): Uint8Array {
+  return new Uint8Array(Buffer.from(base64, 'base64'));
+}
+
+function compactedError(index: number): MemoirError {
+  return new MemoirError('OffsetCompacted', `block ${index} was removed from PostgreSQL`);
+}

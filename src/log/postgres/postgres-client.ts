@@ -1,0 +1,180 @@
+import pg from 'pg';
+
+import { Cancellation, onAbort } from '../../platform/abort.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
+import { settlesWithin } from '../../platform/settles-within.js';
+import { isServerError, isStandby, isTransient, NoAnswer, postgresError } from './postgres-errors.js';
+import type { PostgresOptions } from './postgres-options.js';
+
+/** Runs one statement, and returns its rows with all values as text. Without values, there may be several. */
+export type Query = (text: string, values?: readonly unknown[]) => Promise<readonly Row[]>;
+
+export type Row = readonly (string | null)[];
+
+/** What is known about the attempts of a call. */
+export interface PostgresCall {
+  /** Set while a statement is under way that commits a write. */
+  isCommitting?: boolean;
+  /** Set once the answer to such a statement was lost. */
+  isUncertain?: boolean;
+}
+
+const TIMEOUT_MS = 30_000;
+
+/** An append, a follower, a heartbeat and a snapshot do not wait for each other. */
+const CONNECTIONS = 4;
+
+/** The share of the time limit that the first attempt gets. It doubles after each attempt that takes longer. */
+const FIRST_SHARE = 1 / 6;
+
+/** The wait before the second attempt, in ms. It doubles each time, up to the maximum. */
+const FIRST_WAIT_MS = 10;
+const WAIT_MS_MAX = 500;
+
+/** How long closing waits for connections that are being made, in ms. */
+const CLOSING_MS = 1000;
+
+/** A program may have set parsers of its own for all queries. */
+const AS_TEXT = { getTypeParser: () => (text: string) => text } as pg.CustomTypesConfig;
+
+/** The statement that is under way, or the next one, finds out that the connection is lost. */
+function ignoreLostConnection(): void {}
+
+const users = new WeakMap<pg.Pool, number>();
+
+/** A pool needs a listener while any log uses it: otherwise, an idle connection that is lost ends the process. */
+function countUser(pool: pg.Pool, change: 1 | -1): void {
+  const count = (users.get(pool) ?? 0) + change;
+  users.set(pool, count);
+  pool.off('error', ignoreLostConnection);
+  if (count > 0) pool.on('error', ignoreLostConnection);
+}
+
+/**
+ * Runs statements on a pool, again after failures that may pass. It keeps no state in a session, so a pooler may give
+ * each transaction another one.
+ */
+export class PostgresClient {
+  readonly pool: pg.Pool;
+  readonly timeoutMs: number;
+  readonly closing = new Cancellation();
+  /** False while the log is being opened: a standby is then a mistake in the address, not a failover under way. */
+  waitsForPrimary = false;
+  readonly #isOwnPool: boolean;
+
+  constructor({ connectionString, pool, timeoutMs = TIMEOUT_MS }: PostgresOptions) {
+    this.timeoutMs = timeoutMs;
+    this.#isOwnPool = pool === undefined;
+    this.pool =
+      (pool as pg.Pool | undefined) ??
+      new pg.Pool({
+        connectionString,
+        max: CONNECTIONS,
+        connectionTimeoutMillis: timeoutMs * FIRST_SHARE,
+        fallback_application_name: 'memoir',
+      });
+    countUser(this.pool, 1);
+  }
+
+  /**
+   * Runs work on one connection.
+   *
+   * @throws (rejects) a `MemoirError` of the work; `OutcomeUnknown` if a commit may have happened; `LogRefused`,
+   *   `StoreClosed`
+   */
+  async run<A>(work: (query: Query) => Promise<A>, call: PostgresCall = {}): Promise<A> {
+    const deadline = platform.elapsed() + this.timeoutMs;
+    let limitMs = this.timeoutMs * FIRST_SHARE;
+    for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(WAIT_MS_MAX, 2 * waitMs)) {
+      try {
+        return await this.#attempt(work, limitMs, call);
+      } catch (error) {
+        const isUncertain = call.isUncertain === true;
+        if (this.closing.aborted && isUncertain) throw postgresError(error, true);
+        if (!isDatabaseFailure(error)) throw error;
+        const mayPass = isTransient(error) || (this.waitsForPrimary && isStandby(error));
+        // Ends before the caller's own limit, so that the caller learns the cause.
+        if (!mayPass || platform.elapsed() + 2 * waitMs > deadline) throw postgresError(error, isUncertain);
+        if (error instanceof NoAnswer) limitMs = Math.min(TIMER_MS_MAX, 2 * limitMs);
+      }
+      await platform.wait(waitMs, this.closing);
+    }
+  }
+
+  /** Runs a statement that changes nothing, or that can be repeated. */
+  query(text: string, values?: readonly unknown[]): Promise<readonly Row[]> {
+    return this.run((query) => query(text, values));
+  }
+
+  async close(): Promise<void> {
+    if (this.closing.aborted) return;
+    this.closing.abort();
+    if (this.#isOwnPool) await settlesWithin(CLOSING_MS, this.pool.end());
+    else countUser(this.pool, -1);
+  }
+
+  async #attempt<A>(work: (query: Query) => Promise<A>, limitMs: number, call: PostgresCall): Promise<A> {
+    const client = await this.#connect(limitMs);
+    const query: Query = async (text, values = []) => {
+      const answer = client.query({ text, values: [...values], rowMode: 'array', types: AS_TEXT });
+      // Several statements have a result each.
+      return [await this.#within(limitMs, 'answer', answer)].flat().at(-1)!.rows;
+    };
+    let isUsable = true;
+    client.on('error', ignoreLostConnection);
+    try {
+      return await work(query);
+    } catch (error) {
+      // If the session goes on, the server has aborted the transaction. A server that ends the session may have
+      // committed it, for example while it was waiting for a standby.
+      const mayGoOn = isServerError(error) || !isDatabaseFailure(error);
+      isUsable = mayGoOn && (await query('rollback').then(Boolean, () => false));
+      if (!isUsable && call.isCommitting === true) call.isUncertain = true;
+      // After a failover, a new connection may reach the primary.
+      if (isStandby(error)) isUsable = false;
+      throw error;
+    } finally {
+      call.isCommitting = false;
+      client.off('error', ignoreLostConnection);
+      client.release(!isUsable);
+    }
+  }
+
+  async #connect(limitMs: number): Promise<pg.PoolClient> {
+    if (this.closing.aborted) throw closedError();
+    const connecting = this.pool.connect();
+    try {
+      return await this.#within(limitMs, 'connection', connecting);
+    } catch (error) {
+      connecting.then((late) => late.release(), ignoreLostConnection);
+      throw error;
+    }
+  }
+
+  /** A server that is paused or cut off sends no error. */
+  async #within<A>(ms: number, what: string, promise: Promise<A>): Promise<A> {
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    let stopListening: (() => void) | undefined;
+    try {
+      return await new Promise<A>((resolve, reject) => {
+        timer = setTimeout(() => reject(new NoAnswer(what, ms)), ms);
+        stopListening = onAbort(this.closing, () => reject(closedError()));
+        promise.then(resolve, reject);
+        if (this.closing.aborted) reject(closedError());
+      });
+    } finally {
+      clearTimeout(timer);
+      stopListening?.();
+    }
+  }
+}
+
+/** False for what the work of a caller throws. */
+function isDatabaseFailure(error: unknown): boolean {
+  return !(error instanceof MemoirError);
+}
+
+function closedError(): MemoirError {
+  return new MemoirError('StoreClosed', 'the connection to PostgreSQL is closed');
+}

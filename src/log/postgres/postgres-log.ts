@@ -1,0 +1,29 @@
+import { checkOptions } from '../../platform/errors.js';
+import { SHARED_LOG_OPTIONS, sharedLog, type SharedLogOptions, type SharedLogPlan } from '../blocks/shared-log.js';
+import { PostgresBlockStore } from './postgres-block-store.js';
+import { checkPostgresOptions, POSTGRES_OPTIONS, type PostgresOptions } from './postgres-options.js';
+
+/** Options of `postgresLog`: how to reach PostgreSQL, and those of every shared log. */
+export type PostgresLogOptions = PostgresOptions & SharedLogOptions;
+
+/**
+ * A log in PostgreSQL, for one process or several. It retains the whole history by default, and supports `erase`. It
+ * needs the package `pg`.
+ *
+ * @param options a `connectionString` or a `pool`, the `name` of the log, and further settings; see
+ *   {@link PostgresLogOptions}
+ * @returns the log, for the option `log` of `openStore`
+ * @throws `OptionInvalid`
+ *
+ * @example
+ * ```ts ignore it needs PostgreSQL
+ * const log = postgresLog({ connectionString: process.env.DATABASE_URL, name: 'orders' });
+ * const store = await openStore({ tables, log });
+ * ```
+ */
+export function postgresLog(options: PostgresLogOptions): SharedLogPlan {
+  checkOptions('postgresLog', options, [...POSTGRES_OPTIONS, ...SHARED_LOG_OPTIONS]);
+  checkPostgresOptions(options);
+  const given = { ...options };
+  return sharedLog(() => PostgresBlockStore.open(given), given);
+}

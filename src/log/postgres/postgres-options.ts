@@ -1,0 +1,62 @@
+import { MemoirError, show } from '../../platform/errors.js';
+
+/** A `Pool` of the package `pg`. Only a part is declared, so that programs need no `@types/pg`. */
+export interface PostgresPool {
+  readonly totalCount: number;
+  connect(): Promise<unknown>;
+}
+
+/** How to reach PostgreSQL: by a `connectionString` or by a `pool`. */
+export interface PostgresOptions {
+  /** Such as `postgres://user:password@host/database?sslmode=verify-full`. */
+  readonly connectionString?: string | undefined;
+  /** The program's own pool, which stays open when the store closes. */
+  readonly pool?: PostgresPool | undefined;
+  /** The schema of memoir's two tables. Default: the first one of the `search_path`, unless a later one has them. */
+  readonly schema?: string | undefined;
+  /** The name of the log: any text of at most 200 characters. All logs of a schema share its tables. */
+  readonly name: string;
+  /** How long a call is repeated, in ms. Default: 30,000. */
+  readonly timeoutMs?: number;
+}
+
+export const POSTGRES_OPTIONS = ['connectionString', 'pool', 'schema'];
+
+/** A name is part of every key, and an entry of a B-tree index has at most 2,704 bytes. */
+const NAME_LENGTH_MAX = 200;
+
+/** PostgreSQL shortens longer identifiers silently (NAMEDATALEN). */
+const IDENTIFIER_BYTES_MAX = 63;
+
+/** @throws `OptionInvalid` */
+export function checkPostgresOptions({ connectionString, pool, schema, name }: PostgresOptions): void {
+  if ((connectionString === undefined) === (pool === undefined))
+    throw invalid('connectionString', `or pool must be given, got ${pool === undefined ? 'neither' : 'both'}`);
+  // Neither value is shown: it may have a password.
+  if (connectionString !== undefined && !isConnectionString(connectionString))
+    throw invalid('connectionString', 'must be a URL such as postgres://user:password@host/database');
+  if (pool !== undefined && !isPool(pool)) throw invalid('pool', 'must be a Pool of the package pg');
+  if (!isText(name) || name.length > NAME_LENGTH_MAX)
+    throw invalid('name', `must be a text of 1 to ${NAME_LENGTH_MAX} characters, got ${show(name)}`);
+  if (schema !== undefined && (!isText(schema) || new TextEncoder().encode(schema).length > IDENTIFIER_BYTES_MAX))
+    throw invalid('schema', `must be a text of 1 to ${IDENTIFIER_BYTES_MAX} bytes, got ${show(schema)}`);
+}
+
+/** `pg` takes URLs and the paths of sockets. It would take any other text for the name of a database. */
+function isConnectionString(value: unknown): boolean {
+  return typeof value === 'string' && /^(?:[a-z][\w+.-]*:\/|\/)/i.test(value);
+}
+
+function isPool(value: unknown): boolean {
+  const { connect, totalCount } = (value ?? {}) as Partial<PostgresPool>;
+  return typeof connect === 'function' && typeof totalCount === 'number';
+}
+
+/** PostgreSQL cannot store a zero character, and UTF-8 has no lone surrogates. */
+function isText(value: unknown): boolean {
+  return typeof value === 'string' && value !== '' && value.isWellFormed() && !value.includes('\0');
+}
+
+function invalid(path: string, rule: string): MemoirError {
+  return new MemoirError('OptionInvalid', `${path} ${rule}`, { path });
+}
