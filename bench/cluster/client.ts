@@ -5,8 +5,7 @@
 import * as t from 'io-ts';
 
 import { openStore, table } from '../../src/index.js';
-import { etcdLog } from '../../src/log-etcd.js';
-import { jetstreamLog } from '../../src/log-jetstream.js';
+import { openLog, type Engine } from '../../test/support/sharing/counters.js';
 
 export interface ClientOptions {
   readonly engine: string;
@@ -34,8 +33,7 @@ const { engine, urls, name, writers, clients, startsAt, warmup, seconds } = JSON
   process.argv[2]!,
 ) as ClientOptions;
 const items = table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' });
-const log =
-  engine === 'etcd' ? etcdLog({ endpoints: urls, name, writers }) : jetstreamLog({ servers: urls, name, writers });
+const log = openLog(engine as Engine, urls, { name, writers });
 const store = await openStore({ tables: { items }, log, mode: 'production' });
 
 const text = 'x'.repeat(140);

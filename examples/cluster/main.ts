@@ -1,15 +1,16 @@
 /**
- * Three servers with one store, on three nodes of etcd or NATS JetStream, all on this machine. A client opens tickets
+ * Three servers with one store, on etcd, NATS JetStream or PostgreSQL, all on this machine. A client opens tickets
  * while the server that writes and a node of the database are killed.
  *
- * `npm run example:cluster` uses etcd, `npm run example:cluster jetstream` NATS. On Debian, install `etcd-server` or
- * `nats-server`.
+ * `npm run example:cluster` uses etcd; add `jetstream` or `postgres` for the others. On Debian, install `etcd-server`,
+ * `nats-server` or `postgresql`.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { DatabaseCluster, freePorts } from '../../test/support/database-cluster.js';
+import { freePorts } from '../../test/support/database-cluster.js';
+import { startDatabase } from './database.js';
 
 interface Status {
   readonly role: string;
@@ -20,7 +21,7 @@ interface Status {
 const NAMES = [0, 1, 2];
 const engine = process.argv[2] ?? 'etcd';
 
-const database = await DatabaseCluster.start(engine === 'etcd' ? 'etcd' : 'nats');
+const database = await startDatabase(engine);
 const ports = await freePorts(NAMES.length);
 const servers: ChildProcess[] = [];
 /** Set if a server has ended by itself. */
@@ -49,15 +50,16 @@ try {
   console.log(`server ${writer}, which writes, is killed`);
   await until(async () => (await writerOf()) !== -1);
   await show('another one writes');
-  await database.kill(0);
-  console.log('node 0 of the database is killed');
+  console.log(await database.fail());
   await sleep(3000);
-  await show('the other nodes go on');
+  await show('the database goes on');
   start(writer);
-  await Promise.all([database.restart(0), ready(writer)]);
+  await Promise.all([database.repair(), ready(writer)]);
   ending.abort();
   await client;
   await show('all are back');
+  const { tickets } = (await statusOf(writer)) ?? {};
+  if (tickets !== opened) throw new Error(`${opened} tickets were opened, but the store has ${tickets}`);
   console.log(`${opened} tickets were opened, and none was lost; the longest wait was ${Math.round(longestMs)} ms`);
 } finally {
   for (const server of servers) server.kill('SIGKILL');

@@ -8,23 +8,26 @@
 import { createServer, type ServerResponse } from 'node:http';
 
 import * as t from 'io-ts';
-import { openStore, table } from 'memoir';
+import { messageOf, openStore, table } from 'memoir';
 import { etcdLog } from 'memoir/log/etcd';
 import { jetstreamLog } from 'memoir/log/jetstream';
+import { postgresLog } from 'memoir/log/postgres';
 import { filter, firstValueFrom } from 'rxjs';
 
-const [engine, urls, port] = process.argv.slice(2) as [string, string, string];
+const [engine, urls, port] = process.argv.slice(2) as ['etcd' | 'jetstream' | 'postgres', string, string];
 
 const Ticket = t.strict({ id: t.string, openedBy: t.string });
 const tickets = table(Ticket, { primaryKey: 'id' });
 
 const address = `http://127.0.0.1:${port}`;
 const options = { name: 'tickets', address };
-const log =
-  engine === 'etcd'
-    ? etcdLog({ endpoints: urls.split(','), ...options })
-    : jetstreamLog({ servers: urls.split(','), ...options });
-const store = await openStore({ tables: { tickets }, log, stateHash: true });
+const log = {
+  etcd: () => etcdLog({ endpoints: urls.split(','), ...options }),
+  jetstream: () => jetstreamLog({ servers: urls.split(','), ...options }),
+  postgres: () => postgresLog({ connectionString: urls, ...options }),
+}[engine]();
+const onError = (error: unknown): void => console.error(`${address}: ${messageOf(error)}`);
+const store = await openStore({ tables: { tickets }, log, stateHash: true, onError });
 
 createServer((request, response) => {
   const id = request.url?.split('/')[2];
