@@ -78,7 +78,7 @@ export class IndexFile {
   }
 
   #section(from: number, to: number, crc: number): ArrayBufferLike {
-    const bytes = this.#files.read(this.#name, from, to);
+    const bytes = this.#files.readInto(this.#name, from, new Uint8Array(to - from));
     if (bytes.length < to - from || crc32c(bytes) !== crc) throw checksumError(from);
     return bytes.buffer;
   }

@@ -1,6 +1,6 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import type { Pacer } from '../../../platform/pacer.js';
-import { runStepsNow, type Steps } from '../../../platform/steps.js';
+import type { Steps } from '../../../platform/steps.js';
 import type { Entry } from '../../byte-log.js';
 import type { IndexedLog, Indexer, KeySearch, KeySource } from '../../indexed-log.js';
 import { compactedError } from '../../position.js';
@@ -58,7 +58,18 @@ export class IndexedSegments implements IndexedLog {
     const { list } = this.#parts;
     // A reset removes entries before the store knows of it.
     if (from < list.floor || from > list.head) throw compactedError(list, from);
-    return runStepsNow(this.#retrying(list.segmentOf(from), from, (indexed) => this.#read(indexed, from, to)));
+    const segment = list.segmentOf(from);
+    const read = (indexed: IndexedSegment): readonly Entry[] => this.#read(indexed, from, to);
+    try {
+      return read(this.of(segment));
+    } catch (error) {
+      const rescanned = this.#rescan(error, segment, from);
+      try {
+        return read(rescanned);
+      } catch (again) {
+        throw this.#failure(again, segment, from);
+      }
+    }
   }
 
   *find(search: KeySearch, pacer: Pacer): Steps<number[]> {
@@ -70,7 +81,7 @@ export class IndexedSegments implements IndexedLog {
       if (segment.base > to || segment.last.offset < from) continue;
       const { keys, isMigrated } = search.keysIn(segment.header.schema);
       if (keys.length === 0) continue;
-      yield* this.#retrying(segment, Math.max(from, segment.base), function* ({ written, migrated }) {
+      yield* this.#search(segment, Math.max(from, segment.base), function* ({ written, migrated }) {
         for (const index of isMigrated && migrated !== undefined ? [written, migrated] : [written]) {
           yield* index.find(keys, to, pacer, found);
           if (cachedBytes > 0 && cachedBytes + index.cachedBytes > CACHED_BYTES_MAX) index.dropCache();
@@ -121,36 +132,41 @@ export class IndexedSegments implements IndexedLog {
     return indexed;
   }
 
-  // oxlint-disable-next-line require-yield -- `#retrying` takes steps, since searches can pause
-  *#read({ segment, written }: IndexedSegment, from: number, to: number): Steps<readonly Entry[]> {
+  #read({ segment, written }: IndexedSegment, from: number, to: number): readonly Entry[] {
     const { schema, syncMarker } = segment.header;
     const span = written.spanOf(from, to) ?? segment.spanOf(from, to);
     const frames = framesIn(this.files.read(segment.name, span.from, span.to), span, syncMarker, from, to);
     return frames.map(({ offset, body }) => ({ offset, body, schema }));
   }
 
-  /**
-   * Reads a segment. If its file does not have what is expected, looks for the blocks again, and repeats the read: an
-   * erasure replaces files before the list knows of it, and so can another process.
-   */
-  *#retrying<A>(listed: Segment, offset: number, read: (indexed: IndexedSegment) => Steps<A>): Steps<A> {
+  *#search(listed: Segment, offset: number, search: (indexed: IndexedSegment) => Steps<void>): Steps<void> {
     try {
-      return yield* read(this.of(listed));
+      yield* search(this.of(listed));
     } catch (error) {
-      if (!isFileError(error)) throw error;
-      this.files.forgetAll();
-      const segment = rescanSegment(this.files, listed);
-      if (segment === undefined) throw this.#failure(error, listed, offset);
+      const rescanned = this.#rescan(error, listed, offset);
       try {
-        return yield* read(this.#open(listed, segment));
+        yield* search(rescanned);
       } catch (again) {
-        this.#known.delete(listed);
-        throw isFileError(again) ? this.#failure(again, listed, offset) : again;
+        throw this.#failure(again, listed, offset);
       }
     }
   }
 
+  /**
+   * Looks for the blocks of a segment again, after its file did not have what a read expected: an erasure replaces
+   * files before the list knows of it, and so can another process. @throws if there is no point in reading again
+   */
+  #rescan(error: unknown, listed: Segment, offset: number): IndexedSegment {
+    if (!isFileError(error)) throw error;
+    this.files.forgetAll();
+    const segment = rescanSegment(this.files, listed);
+    if (segment === undefined) throw this.#failure(error, listed, offset);
+    return this.#open(listed, segment);
+  }
+
   #failure(error: unknown, segment: Segment, offset: number): unknown {
+    if (!isFileError(error)) return error;
+    this.#known.delete(segment);
     const { list, disk, dir } = this.#parts;
     const path = this.files.pathOf(segment.name);
     if (error instanceof ValueError) return damagedError(error, path, offset);

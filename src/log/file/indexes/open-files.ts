@@ -1,4 +1,5 @@
 import type { SyncDisk, SyncDiskFile } from '../host/disk.js';
+import { BufferPool } from '../segments/buffer-pool.js';
 
 /** The most files that stay open between reads. Linux allows a process 1024 by default. */
 const OPEN_FILES_MAX = 128;
@@ -9,6 +10,7 @@ export class OpenFiles {
   readonly #dir: string;
   /** By name, in the order in which they were opened. */
   readonly #open = new Map<string, SyncDiskFile>();
+  readonly #pool = new BufferPool();
   #isClosed = false;
 
   constructor(disk: SyncDisk, dir: string) {
@@ -22,7 +24,7 @@ export class OpenFiles {
 
   /** The bytes of a range of a file; fewer if the file ends before. @throws the errors of the disk */
   read(name: string, from: number, to: number): Uint8Array {
-    return this.readInto(name, from, new Uint8Array(to - from));
+    return this.readInto(name, from, this.#pool.allocate(to - from));
   }
 
   /** The same, into a buffer of the caller. */
