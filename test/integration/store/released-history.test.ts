@@ -1,0 +1,67 @@
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { openStore } from 'memoir';
+import { fileLog } from 'memoir/log/file';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { events, tables } from '../../support/ledger.js';
+import { root } from '../../support/repository.js';
+
+// The folders have the first 150 batches of `fill` in support/ledger.ts.
+
+function copyOf(name: string) {
+  const dir = mkdtempSync(join(tmpdir(), 'memoir-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  cpSync(join(root, 'test/golden', name), dir, { recursive: true });
+  const errors: unknown[] = [];
+  const files = (kind: string) => readdirSync(dir).filter((file) => file.startsWith(kind));
+  return {
+    errors,
+    files,
+    contents: (kind: string) => files(kind).map((file) => readFileSync(join(dir, file), 'latin1')),
+    open: (options = {}) =>
+      openStore({ tables, events, log: fileLog({ dir }), onError: (error) => errors.push(error), ...options }),
+  };
+}
+
+const tens = Array.from({ length: 15 }, (_, i) => 10 * (i + 1));
+
+describe('a folder of 9f0e254', () => {
+  it.each([
+    ['it has streams', 'streams', {}],
+    ['the program chooses to', 'rows', { retain: 'all' }],
+  ])('retains everything if %s, is marked for that release, and gets indexes', async (_, name, options) => {
+    const folder = copyOf(`ledger-9f0e254/${name}`);
+    expect(folder.contents('log').join()).not.toContain('memoir.keep');
+    const store = await folder.open(options);
+    expect(folder.contents('log')[0]).toContain('memoir.keep');
+    await expect.poll(() => folder.files('index').length).toBeGreaterThanOrEqual(folder.files('log').length - 1);
+    await store.close();
+    await using again = await folder.open();
+    expect(again.history('accounts', 0).map(({ offset }) => offset)).toEqual(tens);
+    expect(again.asOf(15).accounts.get(0)?.cents).toBe(10);
+    expect(folder.errors).toEqual([]);
+  });
+
+  it('is not marked otherwise', async () => {
+    const folder = copyOf('ledger-9f0e254/rows');
+    await using store = await folder.open();
+    await store.transact((tx) => tx.accounts.delete(1));
+    await store.saveSnapshot();
+    expect(folder.contents('log').join()).not.toContain('memoir.keep');
+    expect(store.history('accounts', 0)).toHaveLength(15);
+  });
+});
+
+it('reads a folder through the indexes that it was written with', async () => {
+  const folder = copyOf('ledger-indexed');
+  const written = folder.contents('index');
+  const store = await folder.open();
+  expect([...store.stream('account-0').read()].map(({ data }) => data.cents)).toEqual(tens);
+  expect(store.history('accounts', 0).map(({ offset }) => offset)).toEqual(tens);
+  await store.close();
+  expect(folder.contents('index').slice(0, written.length)).toEqual(written);
+  expect(folder.errors).toEqual([]);
+});
