@@ -3,10 +3,8 @@ import { createStore, decideOn, projection, table, type Fold, type Transaction }
 
 import { account, events, type Account, type Command, type Happened } from './account.js';
 
-/** The current state of an account. */
-const Summary = t.readonly(
-  t.strict({ id: t.string, owner: t.string, cents: t.Int, isOpen: t.boolean, position: t.Int }),
-);
+/** The current state of an account, for queries. */
+const Summary = t.readonly(t.strict({ id: t.string, owner: t.string, cents: t.Int, isOpen: t.boolean }));
 
 const tables = {
   accounts: table(Summary, { primaryKey: 'id', indexes: { byOwner: ['owner', 'id'], byCents: ['cents'] } }),
@@ -27,14 +25,14 @@ export const accounts = projection({
   },
 });
 
-type Event = Happened & { readonly stream: string | undefined; readonly position: number | undefined };
+type Event = Happened & { readonly stream: string | undefined };
 
 function update(tx: Fold<typeof tables, Readonly<Record<never, never>>>, event: Event): void {
   const id = event.stream!.slice('account-'.length);
   const row = tx.accounts.get(id);
   const state = account.evolve(row === undefined ? account.initialState() : stateOf(row), event);
   const { owner, cents } = { owner: row?.owner ?? '', cents: 0, ...state };
-  tx.accounts.put({ id, owner, cents, isOpen: state.status === 'open', position: event.position! });
+  tx.accounts.put({ id, owner, cents, isOpen: state.status === 'open' });
 }
 
 /** Creates an empty bank. It stores only events, and a projection of them. */
@@ -42,19 +40,15 @@ export function createBank() {
   return createStore({ tables: {}, events, projections: [accounts] });
 }
 export type Bank = ReturnType<typeof createBank>;
+
 type Tx = Transaction<typeof accounts.tables, typeof events>;
 
 /** The name of an account's stream. */
 export const streamOf = (id: string): string => `account-${id}`;
 
-/**
- * Runs a command on an account. The account's row has its state and the position of its last event, so no events need
- * to be read.
- */
+/** Runs a command on an account. Its state is folded from its stream, however old the events are. */
 export function runCommand(tx: Tx, id: string, command: Command): Account {
-  const row = tx.accounts.get(id);
-  const from = row && { position: row.position, state: stateOf(row) };
-  return decideOn(tx, streamOf(id), account, command, from && { from }).state;
+  return decideOn(tx, streamOf(id), account, command).state;
 }
 
 /** Transfers money between two accounts, atomically. */
@@ -70,7 +64,7 @@ function stateOf({ owner, cents, isOpen }: t.TypeOf<typeof Summary>): Account {
 }
 
 /** All movements of an account, oldest first, with the balance and the batch of each. */
-export function statement(bank: Bank, id: string): readonly string[] {
+export function statement(bank: Pick<Bank, 'stream'>, id: string): readonly string[] {
   let cents = 0;
   return Array.from(bank.stream(streamOf(id)).read(), (event) => {
     const sum: number = 'cents' in event.data ? event.data.cents : 0;

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { account, Rejection } from '../../../examples/bank/account.js';
 import { createBank, runCommand, transfer } from '../../../examples/bank/bank.js';
 import { runDemo } from '../../../examples/bank/main.js';
+import { runYears } from '../../../examples/bank/years.js';
 import { specificationOf } from '../../../src/testing.js';
 
 describe('an account', () => {
@@ -57,13 +58,22 @@ describe('a bank', () => {
       expect(rows.every(({ cents }) => cents >= 0)).toBe(true);
     }
     expect(rejected).toBeGreaterThan(0);
-    for (const { id, cents, position } of bank.now().accounts.scan()) {
+    for (const { id, cents } of bank.now().accounts.scan()) {
       const stream = bank.stream(`account-${id}`);
-      expect(stream.head).toBe(position);
       const state = [...stream.read()].reduce(account.evolve, account.initialState());
       expect(state).toMatchObject({ status: 'open', cents });
     }
     bank.check();
+  });
+
+  it('decides on an account of its first day after many transactions and a restart', async () => {
+    const lines: string[] = [];
+    await runYears(3000, (line) => lines.push(line));
+    expect(lines.slice(-3)).toEqual([
+      'ada: batch 1 Opened 0 → 0',
+      'ada: batch 2 Deposited 500 → 500',
+      'ada: batch 3003 Withdrawn 200 → 300',
+    ]);
   });
 
   it('prints this output in the demo', async () => {
