@@ -63,9 +63,9 @@ export function refused(act: () => unknown): unknown {
 
 /** The number of batches that a call reads from the log. */
 export function batchesRead(act: () => unknown): number {
-  const at = vi.spyOn(MemoryLog.prototype, 'at');
+  const find = vi.spyOn(MemoryLog.prototype, 'find');
   act();
-  const { length } = at.mock.calls;
-  at.mockRestore();
+  const { length } = find.mock.calls;
+  find.mockRestore();
   return length;
 }

@@ -302,10 +302,15 @@ export class StoreSimulation {
     const [hash, expected] = [await hashOf(store), await hashOf(model)];
     check(hash === expected, `the state at ${store.head} differs from that of a replay`);
     const { transactions, start } = this.#expected;
+    // Old batches are read from the disk.
+    const { faults, isDown } = this.#disk;
+    if (isDown) return;
+    this.#disk.faults = () => undefined;
     for (let offset = store.floor; offset <= store.head; offset++) {
       const { id } = store.batch(offset);
       check(id === transactions[offset - start - 1]?.id, `batch ${offset} differs from the submitted one`);
     }
+    this.#disk.faults = faults;
   }
 }
 

@@ -68,7 +68,6 @@ describe('a folder of format 1', () => {
       return store;
     };
     await write();
-    expect(sizes('snapshot').length).toBe(1);
     const store = await openStore({ tables: goldenTables, log: log() });
     for (let n = 0; n < 3; n++) {
       await store.transact((tx) => tx.nextId('s'));

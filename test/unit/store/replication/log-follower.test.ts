@@ -208,18 +208,20 @@ describe('a read-only store', () => {
     await writer.saveSnapshot();
     await fill(writer, 3);
     await writer.close();
-    let last: string | undefined;
+    const opened: string[] = [];
     const disk: Disk = {
       ...nodeDisk,
       open: (path, how) => {
         const segments = readdirSync(dir).filter((name) => name.startsWith('log-'));
-        const isRead = path.endsWith(segments[0]!) && last === segments.at(-1);
+        // The segments are scanned in order, and then their batches are read.
+        const isRead = path.endsWith(segments[0]!) && opened.slice(-2).join() === segments.slice(-2).join();
         if (isRead) rmSync(path);
-        if (path.includes('/log-')) last = path.slice(dir.length + 1);
+        if (path.includes('/log-')) opened.push(path.slice(dir.length + 1));
         return nodeDisk.open(path, how);
       },
     };
-    const reader: Reader = await openStore({ tables, log: planOf({ host: { disk } }), readOnly: true });
+    const log = planOf({ host: { disk } });
+    const reader: Reader = await openStore({ tables, log, keep: { batches: 100 }, readOnly: true });
     expect([reader.head, reader.now().items.get('i0')]).toEqual([63, { id: 'i0', n: 63 }]);
     expect(reader.floor).toBeGreaterThan(1);
     await reader.close();
