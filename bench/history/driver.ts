@@ -1,11 +1,24 @@
 import type { Measured } from '../harness/measure.js';
 import { below } from './below.js';
 import { closing, compacting } from './history-removal.js';
+import { storedCommands, storedCommits, storedOpening, storedReads, storedWrite } from './stored.js';
 import { head, opening, viewReads } from './window.js';
 
 type Part = (order: never) => Measured | Promise<Measured>;
 
-const PARTS: Readonly<Record<string, Part>> = { head, opening, views: viewReads, below, closing, compacting };
+const PARTS: Readonly<Record<string, Part>> = {
+  head,
+  opening,
+  views: viewReads,
+  below,
+  closing,
+  compacting,
+  storedWrite,
+  storedOpening,
+  storedReads,
+  storedCommands,
+  storedCommits,
+};
 
 const order = JSON.parse(process.argv[2]!) as { readonly part: string };
 console.log(JSON.stringify(await PARTS[order.part]!(order as never)));

@@ -2,6 +2,7 @@ import type { Figures } from '../harness/figures.js';
 import type { Order } from '../harness/launch.js';
 import { count, digits, size, table } from '../harness/markdown.js';
 import { meets, median, ratioOf } from '../peers/statistics.js';
+import { storedReport } from './stored-report.js';
 
 /** The goal for reads of the newest state: the relative time with all history. */
 const WINDOW_GOAL = 1.15;
@@ -24,6 +25,7 @@ export function report(figures: Figures): string {
     opening(figures),
     ...figures.orders('below').map((order) => below(figures, order)),
     historyRemoval(figures),
+    ...storedReport(figures),
   ];
   return [...parts.filter((part) => part !== ''), `Measured on ${figures.about}.`].join('\n\n');
 }

@@ -1,0 +1,58 @@
+import type { Figures } from '../harness/figures.js';
+import type { Order } from '../harness/launch.js';
+import { count, digits, size, table } from '../harness/markdown.js';
+import { median, ratioOf } from '../peers/statistics.js';
+
+/** The tables about a log in files; none if it was not measured. */
+export function storedReport(figures: Figures): readonly string[] {
+  const written = figures.orders('storedWrite');
+  if (written.length === 0) return [];
+  const row = (name: string, part: string, show: (order: Order) => string): readonly string[] => [
+    name,
+    ...written.map(({ rows }) => {
+      const order = figures.orders(part).find((one) => one.rows === rows);
+      return order === undefined ? '' : show(order);
+    }),
+  ];
+  const ms = (name: string) => (order: Order) => digits(figures.median(order, name));
+  const bytes = (name: string) => (order: Order) => size(figures.median(order, name));
+  const rate = (name: string) => (order: Order) => digits(order.rows / (figures.median(order, name) ?? NaN));
+  const read = (name: string) => (order: Order) => beside(figures.series(order, name), figures.series(order, 'sqlite'));
+  const rows = [
+    row('batches', 'storedWrite', bytes('log')),
+    row('indexes', 'storedWrite', bytes('indexes')),
+    row('snapshots and checkpoints', 'storedWrite', bytes('snapshots')),
+    row('opening, ms', 'storedOpening', ms('open')),
+    row('memory after opening', 'storedOpening', bytes('memory')),
+    row('first `asOf` of a random offset or time, ms', 'storedOpening', ms('asOf')),
+    row('the longest of these, ms', 'storedOpening', (order) => digits(figures.max(order, 'asOf'))),
+    row('a stream of 100 events, ms, and relative to SQLite', 'storedReads', read('stream')),
+    row('100 versions of a row, ms, and relative to SQLite', 'storedReads', read('history')),
+    row('`follow` from offset 1, batches per ms', 'storedReads', rate('follow')),
+    row('SQLite, all events, per ms', 'storedReads', rate('sqliteFollow')),
+    row('memory that `follow` has added', 'storedReads', bytes('followMemory')),
+    row('`memoir history`, with start-up, ms', 'storedCommands', ms('history')),
+    row('`memoir rows --at`, with start-up, ms', 'storedCommands', ms('rows')),
+  ];
+  return [
+    '**A log in files**: 10,000 accounts, each transaction a changed row and an event; production mode, files in the ' +
+      'page cache. SQLite has the events alone, indexed by stream and position:',
+    table(['transactions', ...written.map(({ rows: length }) => count(length))], rows),
+    ...figures.orders('storedCommits').map((order) => commits(figures, order)),
+  ];
+}
+
+/** A time, and its ratio to another with the 95 % interval. */
+function beside(ours: readonly number[], theirs: readonly number[]): string {
+  if (theirs.length === 0) return digits(median(ours));
+  const { ratio, low, high } = ratioOf(theirs, ours);
+  return `${digits(median(ours))}; ${digits(ratio)} [${digits(low)}, ${digits(high)}]`;
+}
+
+function commits(figures: Figures, order: Order): string {
+  const times = beside(figures.series(order, 'retaining'), figures.series(order, 'bounded'));
+  return (
+    `${count(order.rows)} synced commits, 64 in flight, in ms, and relative to a store whose \`keep\` leaves out ` +
+    `indexes and checkpoints: ${times}.`
+  );
+}
