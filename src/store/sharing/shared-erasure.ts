@@ -35,9 +35,7 @@ export function sharedErasureLog(log: ErasureLog, parts: SharedErasureParts): Er
       try {
         return await working;
       } catch (error) {
-        const isOfLog = error instanceof MemoirError && ['LogRefused', 'OutcomeUnknown'].includes(error.code);
-        const isOutdated = error instanceof LogMoved || isOutdatedRead(error) || receiver.reloads !== reloads;
-        if (isOfLog || !isOutdated) throw error;
+        if (!canBeginAgain(error, receiver.reloads !== reloads)) throw error;
         if (left > 1) continue;
         const message =
           'other processes have changed the past of the log during each attempt to erase: try again later';
@@ -54,4 +52,13 @@ export function sharedErasureLog(log: ErasureLog, parts: SharedErasureParts): Er
         return step();
       }),
   };
+}
+
+/** @param isReloaded whether the state was replaced during the attempt, which can make any of its steps fail */
+function canBeginAgain(error: unknown, isReloaded: boolean): boolean {
+  if (error instanceof LogMoved || isOutdatedRead(error)) return true;
+  if (!(error instanceof MemoirError)) return isReloaded;
+  // The commit reads the newest blocks, and is refused if that fails.
+  if (error.code === 'LogRefused') return canBeginAgain(error.cause, false);
+  return isReloaded && error.code !== 'OutcomeUnknown';
 }

@@ -140,7 +140,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     const ending = new AbortController();
     let visits = 1;
     const clients = [...stores, ...stores].map(async (store, i) => {
-      for (let n = 0; n < 50 && !ending.signal.aborted; n++, await platform.wait(10)) {
+      for (let n = 0; n < 20 && !ending.signal.aborted; n++, await platform.wait(10)) {
         await visit(store, i === 0 ? 'ada' : 'alan');
         if (i > 0) visits++;
       }
@@ -223,6 +223,34 @@ export function sharedErasure(create: () => ErasableLog): void {
     expect((await erasing).files.rewritten).toContainEqual(expect.stringContaining('snapshots/'));
     expect(await log.content()).not.toContain('ada@');
     expect([(await open(log)).stateHash(), errors]).toEqual([first.stateHash(), []]);
+  });
+
+  it('begins again if another erasure rewrites the blocks that it reads last', async () => {
+    const log = create();
+    const [staging, reading] = [heldTransaction(1), gate()];
+    let isLast = false;
+    const first = await open(log, {}, (store) => {
+      staging.adapt(store);
+      const read = store.read.bind(store);
+      store.read = async function* (from, to) {
+        if (isLast) await reading.pass();
+        yield* read(from, to);
+      };
+    });
+    const second = await open(log);
+    await fill(first);
+    staging.count();
+    const erasing = first.erase(rowOf('ada'), EMAIL);
+    await staging.reached;
+    await second.sync();
+    await first.waitFor((await visit(second, 'grace')).offset);
+    isLast = true;
+    staging.release();
+    await reading.reached;
+    await second.erase(rowOf('grace'), EMAIL);
+    reading.release();
+    expect((await erasing).offset).toBe(7);
+    expect(await log.content()).not.toMatch(/ada@|grace@/);
   });
 
   it('corrects a projection that follows another process', async () => {

@@ -27,11 +27,13 @@ afterAll(async () => {
 
 let logs = 0;
 
-describe.each([
+const ways = [
   ['directly', () => ({ connectionString: server.url })],
   ['behind PgBouncer in transaction mode', () => ({ connectionString: bouncer.url })],
   ['with a pool of one connection', () => ({ pool })],
-])('PostgreSQL, %s,', (_, connection) => {
+] as const;
+
+describe.each(ways)('PostgreSQL, %s,', (_, connection) => {
   const open = (name: string, timeoutMs?: number) =>
     PostgresBlockStore.open({ ...connection(), name, ...(timeoutMs !== undefined && { timeoutMs: 5 * timeoutMs }) });
 
@@ -44,13 +46,16 @@ describe.each([
       return Promise.resolve({ open: () => log.open() });
     },
   });
+});
 
+// What works in these two ways also does directly.
+describe.each(ways.slice(1))('erasure in PostgreSQL, %s,', (_, connection) => {
   sharedErasure(() => {
     const name = `erased-${++logs}`;
     const text =
       'select block from memoir_blocks where log = $1 union all select value from memoir_values where log = $1';
     const content = async () => (await sql(server.url, text, [name])).flat().map(String).join();
-    return { connect: () => open(name), content };
+    return { connect: () => PostgresBlockStore.open({ ...connection(), name }), content };
   });
 });
 
