@@ -66,7 +66,7 @@ describe('a wait with an AbortSignal', () => {
     const waiting = [platform.wait(1, signal), store.waitFor(1, { signal })];
     store.transact((tx) => tx.tasks.insert({ id: 't1' }));
     await Promise.all(waiting);
-    expect(added).toHaveBeenCalledTimes(2);
+    expect(added).toHaveBeenCalledOnce();
     expect(removed.mock.calls).toEqual(expect.arrayContaining(added.mock.calls));
   });
 
