@@ -120,7 +120,7 @@ export class Cursor {
     return { marker: 'caughtUp', offset: this.#next - 1 };
   }
 
-  /** Closes the files that it reads. */
+  /** Drops the stored batches that it has read ahead. */
   close(): void {
     this.#reader?.close();
     this.#reader = undefined;

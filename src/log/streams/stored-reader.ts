@@ -1,9 +1,8 @@
-import { assert } from '../../platform/assert.js';
 import type { AnyBatch } from '../batch.js';
 import type { Log } from '../log.js';
 import type { Feed } from '../memory/feed.js';
 import { compactedError } from '../position.js';
-import type { StoredBatches } from './stored-batches.js';
+import type { StoredBatches, StoredCursor } from './stored-batches.js';
 
 export interface StoredReaderParts {
   readonly log: Log;
@@ -20,21 +19,22 @@ export class StoredReader {
   readonly #erasures: number;
   readonly #last: number;
   #next: number;
-  #batches: AsyncIterator<AnyBatch> | undefined;
+  /** Undefined once it is closed. */
+  #cursor: StoredCursor | undefined;
   #loaded: { readonly batch: AnyBatch } | { readonly error: unknown } | undefined;
   #isLoading = false;
-  #isClosed = false;
 
   /** @param onLoaded called when a read that `take` has started is over */
   constructor(parts: StoredReaderParts, from: number, onLoaded: () => void) {
-    const { log, feed } = parts;
+    const { log, feed, stored } = parts;
     this.#parts = parts;
     this.#onLoaded = onLoaded;
     this.#epoch = log.epoch;
     this.#erasures = log.erasures;
     this.#next = from;
     this.#last = log.floor - 1;
-    // A stream that nobody reads must not keep files open that were replaced, or whose store is closed.
+    this.#cursor = stored.cursor();
+    // A stream that nobody reads must not keep batches that were replaced, or whose store is closed.
     const closeIfOver = (): void => {
       if (this.isOver) this.close();
     };
@@ -49,24 +49,24 @@ export class StoredReader {
 
   /** The next batch if it is loaded; otherwise starts to load it. @throws what the read has failed with */
   take(): AnyBatch | undefined {
+    if (this.#isLoading) return undefined;
     const loaded = this.#loaded;
-    if (loaded === undefined) {
-      if (!this.#isLoading) void this.#load();
-      return undefined;
-    }
-    if ('error' in loaded) throw loaded.error;
+    if (loaded !== undefined && 'error' in loaded) throw loaded.error;
+    const batch = loaded?.batch ?? (this.#next < this.#floor ? undefined : this.#cursor?.find(this.#next));
     this.#loaded = undefined;
-    this.#next++;
-    return loaded.batch;
+    if (batch === undefined) void this.#load();
+    else this.#next++;
+    return batch;
   }
 
   close(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#loaded = undefined;
+    if (this.#cursor === undefined) return;
+    this.#cursor = this.#loaded = undefined;
     this.#stopListening();
-    // Nothing is lost if a file that was only read cannot be closed.
-    this.#batches?.return?.().catch(() => undefined);
+  }
+
+  get #floor(): number {
+    return Math.min(this.#parts.stored.floor, this.#parts.log.floor);
   }
 
   async #load(): Promise<void> {
@@ -82,12 +82,7 @@ export class StoredReader {
   }
 
   async #read(): Promise<AnyBatch> {
-    const { log, stored } = this.#parts;
-    const floor = Math.min(stored.floor, log.floor);
-    if (this.#next < floor) throw compactedError(log, this.#next, floor);
-    this.#batches ??= stored.read(this.#next, this.#last)[Symbol.asyncIterator]();
-    const read = await this.#batches.next();
-    assert(read.done !== true && read.value.offset === this.#next, 'stored batches have no gaps');
-    return read.value;
+    if (this.#next < this.#floor) throw compactedError(this.#parts.log, this.#next, this.#floor);
+    return await this.#cursor!.load(this.#next);
   }
 }

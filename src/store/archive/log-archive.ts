@@ -14,7 +14,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { readSnapshotHeader, verifyChecksum } from '../../log/format/snapshot-decoder.js';
 import type { DiskSpace, IndexableLog, IndexedLog } from '../../log/indexed-log.js';
-import type { StoredBatches } from '../../log/streams/stored-batches.js';
+import type { StoredBatches, StoredCursor } from '../../log/streams/stored-batches.js';
 import { MemoirError } from '../../platform/errors.js';
 import { slicedPacer, SYNC, type Pacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
@@ -110,19 +110,31 @@ export class LogArchive implements Archive, StoredBatches {
     return new ArchiveReader(this, new EntryCursor(this, pacer));
   }
 
-  async *read(from: number, to: number): AsyncGenerator<AnyBatch, void, undefined> {
+  cursor(): StoredCursor {
     const pacer = slicedPacer(platform);
-    const cursor = new EntryCursor(this, pacer);
-    for (let offset = from; offset <= to; offset++) {
-      // Without I/O, a reader that never waits would keep the event loop to itself.
-      if (pacer.isDue()) await pacer.pause();
-      yield this.decoders.decode(cursor.find(offset) ?? (await runSteps(cursor.at(offset))));
-    }
+    const entries = new EntryCursor(this, pacer);
+    return {
+      find: (offset) => {
+        const entry = pacer.isDue() ? undefined : entries.find(offset);
+        return entry && this.decoders.decode(entry);
+      },
+      load: async (offset) => {
+        // Without I/O, a reader that never waits would keep the event loop to itself.
+        if (pacer.isDue()) await pacer.pause();
+        const entry = await runSteps(entries.at(offset));
+        return this.decoders.decode(entry);
+      },
+    };
   }
 
   /** The batches from the first one to `last`; undefined if the log no longer has them all. */
   readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
-    return this.log.floor > 1 ? undefined : this.read(1, last);
+    return this.log.floor > 1 ? undefined : this.#readUpTo(last);
+  }
+
+  async *#readUpTo(last: number): AsyncGenerator<AnyBatch, void, undefined> {
+    const cursor = this.cursor();
+    for (let offset = 1; offset <= last; offset++) yield cursor.find(offset) ?? (await cursor.load(offset));
   }
 
   *batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo> {
