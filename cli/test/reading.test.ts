@@ -151,3 +151,13 @@ describe('a folder of an earlier release', () => {
     expect((await memoir('rows', dir, 'orders')).out).toContain('cents');
   });
 });
+
+it.each(['ledger-indexed', 'ledger-9f0e254/streams'])('reads the past of %s before its snapshots', async (name) => {
+  const dir = golden(name);
+  const versions = valuesIn(await memoir('history', dir, 'accounts', '3', '--json'));
+  expect(versions.map(({ offset }) => offset)).toEqual(Array.from({ length: 15 }, (_, i) => 10 * i + 3));
+  expect(valuesIn(await memoir('rows', dir, 'accounts', '--json', '--at', '2'))).toEqual([
+    { id: 1, cents: 1 },
+    { id: 2, cents: 2 },
+  ]);
+});
