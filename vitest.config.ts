@@ -34,6 +34,7 @@ const slow = [
   'import',
   'indexed-segments',
   'index-history',
+  'libraries',
   'log-follower',
   'log-retention',
   'many-at-once',
@@ -130,7 +131,9 @@ export default defineConfig({
     ],
   },
   // found while a browser is already running tests, a dependency would reload the page
-  optimizeDeps: { include: ['fast-check', 'fp-ts', 'io-ts', 'rxjs'] },
+  optimizeDeps: {
+    include: ['arktype', 'fast-check', 'fp-ts', 'io-ts', 'rxjs', 'valibot', 'zod', 'zod/mini', 'zod/v3'],
+  },
   test: {
     maxWorkers: 2,
     // Projects, and later runs, share the files that Vite has transformed.

@@ -7,7 +7,17 @@ export { json } from './codecs/json/json-codec.js';
 export type { Migrate } from './codecs/evolution/current-schema.js';
 export type { Codec, TypeOf } from './codecs/values/codec.js';
 export { event } from './codecs/definitions/event.js';
-export type { DomainEvent, EventCodec, EventOptions, Events, NoEvents } from './codecs/definitions/event-types.js';
+export type {
+  CodecEvents as Events,
+  DomainEvent,
+  EventCodec,
+  EventOptions,
+  Events as EventSchemas,
+  NoEvents,
+} from './codecs/definitions/event-types.js';
+export { outputCodec, withShape } from './codecs/standard-schema/output-codec.js';
+export type { StandardSchema } from './codecs/standard-schema/standard-schema.js';
+export type { Schema, WrittenOf } from './codecs/standard-schema/standard-types.js';
 export type { IndexKind } from './codecs/definitions/index-definition.js';
 export type { Key, KeyPart } from './codecs/keys/key.js';
 export { compareKeys } from './codecs/keys/key.js';

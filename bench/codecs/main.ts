@@ -15,13 +15,16 @@ import { definitionOf } from '../../src/codecs/definitions/table.js';
 import { digits, table } from '../harness/markdown.js';
 import { median, meets, ratioOf } from '../peers/statistics.js';
 import { rowOf, tasks } from './rows.js';
+import { compareSchemas } from './schemas.js';
 
 // Compares the codecs with avsc and a hand-written schema, which validates nothing and also writes into one buffer.
 
 /** The goal: the time of memoir's Avro codec for a flat row, relative to avsc. */
 const GOAL = 1.3;
 
-const { values } = parseArgs({ options: { smoke: { type: 'boolean', default: false } } });
+const { values } = parseArgs({
+  options: { smoke: { type: 'boolean', default: false }, schemas: { type: 'boolean', default: false } },
+});
 const [rounds, repeats] = values.smoke ? [1, 1] : [9, 300];
 
 /** Rows, their shape, and the equivalent for avsc. */
@@ -135,10 +138,11 @@ const linesOf = (ways: Ways, what: keyof Way, hasGoal: boolean) => {
     return [`${what}, ${name}`, digits(median(ns)), name === AVSC ? '' : text, verdict];
   });
 };
-for (const one of cases) {
+for (const one of values.schemas ? [] : cases) {
   const ways = waysOf(one);
   const hasGoal = one === cases[0];
   const lines = [...linesOf(ways, 'write', hasGoal), ...linesOf(ways, 'read', hasGoal)];
   console.log(`Rows of ${one.what}, ${flat.length} at a time, ${rounds} rounds, Node ${process.versions.node}.\n`);
   console.log(`${table(['', 'ns per row', `time relative to ${AVSC}`, ''], lines)}\n`);
 }
+console.log(values.smoke ? compareSchemas(1, 100) : compareSchemas(14, 50_000));

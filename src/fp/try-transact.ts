@@ -3,7 +3,7 @@ import { either as E } from 'fp-ts';
 import {
   MemoirError,
   type Appended,
-  type Events,
+  type EventSchemas,
   type NoEvents,
   type Repeated,
   type Store,
@@ -14,7 +14,7 @@ import {
 } from '../index.js';
 
 /** The `right` value of `tryTransact`: the result of `transact`. */
-export type Transacted<S extends Tables, A, V extends Events = NoEvents> =
+export type Transacted<S extends Tables, A, V extends EventSchemas = NoEvents> =
   | Appended<S, A, V>
   | Unchanged<A>
   | Repeated<S, V>;
@@ -49,7 +49,7 @@ class Left<E> extends Error {
  * console.log(E.isLeft(outcome) && outcome.left.code); // RowNotFound
  * ```
  */
-export function tryTransact<S extends Tables, L, A, V extends Events = NoEvents>(
+export function tryTransact<S extends Tables, L, A, V extends EventSchemas = NoEvents>(
   store: Store<S, V>,
   body: (tx: Transaction<S, V>) => E.Either<L, A>,
   options: TransactOptions<S> = {},

@@ -1,4 +1,5 @@
-import { MemoirError, purely, valueCoder, type ByteCodec, type Codec, type ValueCoder } from '../index.js';
+import { MemoirError, purely, valueCoder } from '../index.js';
+import type { ByteCodec, Codec, StandardSchema, ValueCoder } from '../index.js';
 import type { CommandOptions } from './types.js';
 
 const NAME_BYTES_MAX = 255;
@@ -6,6 +7,7 @@ const VERSION_MAX = 0xffff;
 
 interface InputDefinition {
   readonly codec: Codec;
+  readonly schema?: StandardSchema;
   readonly options: CommandOptions<unknown>;
 }
 
@@ -21,11 +23,13 @@ export class CommandInputCoder {
   readonly #name: string;
   readonly #development: boolean;
   readonly #current: ValueCoder<unknown>;
+  /** As `#current`, but it runs the Standard Schema, if there is one. */
+  readonly #proposed: ValueCoder<unknown>;
   /** The coder of each older version, from 1, and the conversion to the next. */
   readonly #upcasts: readonly { readonly coder: ValueCoder<unknown>; readonly to: (input: never) => unknown }[];
 
   /** @throws `DefinitionInvalid` */
-  constructor(name: string, { codec, options }: InputDefinition, encoding: InputEncoding) {
+  constructor(name: string, { codec, schema, options }: InputDefinition, encoding: InputEncoding) {
     const { version = 1, upcasts = {} } = options;
     if (new TextEncoder().encode(name).length > NAME_BYTES_MAX || !name.isWellFormed() || name === '')
       throw invalid(name, `the name must have 1 to ${NAME_BYTES_MAX} bytes`);
@@ -35,6 +39,7 @@ export class CommandInputCoder {
     this.#name = name;
     this.#development = encoding.development;
     this.#current = valueCoder(codec, encoding.codec);
+    this.#proposed = schema === undefined ? this.#current : valueCoder(schema, encoding.codec);
     this.#upcasts = Array.from({ length: version - 1 }, (_, i) => {
       const upcast = upcasts[i + 1];
       if (upcast === undefined) throw invalid(name, `version is ${version}, but there is no upcast from ${i + 1}`);
@@ -45,7 +50,7 @@ export class CommandInputCoder {
   }
 
   encode(input: unknown): Uint8Array {
-    return this.#current.encode(input);
+    return this.#proposed.encode(input);
   }
 
   /**

@@ -1,5 +1,5 @@
 import { createStore, json, MemoirError } from '../index.js';
-import type { Events, NoEvents, Projection, Sampling, Store, StoreOptions, Tables, TablesOf } from '../index.js';
+import type { EventSchemas, NoEvents, Projection, Sampling, Store, StoreOptions, Tables, TablesOf } from '../index.js';
 import { CommandGuard } from './command-guard.js';
 import { EntryApplier, type AnyCommand, type OnInvalid } from './entry-applier.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
@@ -10,7 +10,7 @@ import type { Commands, Fsm } from './types.js';
 export interface FsmOptions<
   S extends Tables,
   C extends Commands<S & TablesOf<P>, E>,
-  E extends Events = NoEvents,
+  E extends EventSchemas = NoEvents,
   P extends readonly Projection[] = readonly [],
 > extends Omit<
   StoreOptions<S, E>,
@@ -65,7 +65,7 @@ export interface FsmOptions<
 export function createFsm<
   const S extends Tables,
   C extends Commands<S & TablesOf<P>, E>,
-  const E extends Events = NoEvents,
+  const E extends EventSchemas = NoEvents,
   const P extends readonly Projection[] = readonly [],
 >(options: FsmOptions<S, C, E, P>): Fsm<S & TablesOf<P>, C, E> {
   const { commands, onInvalid = 'halt', contiguous = false, stateHash = true, ...rest } = options;
@@ -115,7 +115,7 @@ export function createFsm<
 const MACHINE = Symbol.for('memoir.machine');
 
 function createMachineStore(
-  options: StoreOptions<Tables, Events>,
+  options: StoreOptions<Tables, EventSchemas>,
   guard: CommandGuard,
 ): { readonly store: Store<Tables>; readonly setup: StoreSetup } {
   let setup: StoreSetup | undefined;

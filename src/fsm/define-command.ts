@@ -1,4 +1,5 @@
-import { MemoirError, type Codec, type Events, type NoEvents, type Tables, type TypeOf } from '../index.js';
+import { MemoirError, outputCodec } from '../index.js';
+import type { Codec, EventSchemas, NoEvents, Schema, StandardSchema, Tables, TypeOf } from '../index.js';
 import type { Command, CommandOptions, Handler } from './types.js';
 
 /**
@@ -6,11 +7,19 @@ import type { Command, CommandOptions, Handler } from './types.js';
  * the tables, the input, the entry, `tx.nextId` and `tx.random`. If it throws, its writes are undone and the proposer
  * receives the error as the answer.
  */
-export type DefineCommand<S extends Tables, E extends Events = NoEvents> = <C extends Codec, A>(
-  codec: C,
-  handler: Handler<S, TypeOf<C>, A, E>,
-  options?: CommandOptions<TypeOf<C>>,
-) => Command<S, TypeOf<C>, A, E>;
+export interface DefineCommand<S extends Tables, E extends EventSchemas = NoEvents> {
+  /** A Standard Schema runs when the command is encoded, and the handler gets its output. */
+  <C extends StandardSchema, A>(
+    schema: C,
+    handler: Handler<S, TypeOf<C>, A, E>,
+    options?: CommandOptions<TypeOf<C>, Schema>,
+  ): Command<S, TypeOf<C>, A, E> & { readonly schema: C };
+  <C extends Codec, A>(
+    codec: C,
+    handler: Handler<S, TypeOf<C>, A, E>,
+    options?: CommandOptions<TypeOf<C>, Schema>,
+  ): Command<S, TypeOf<C>, A, E>;
+}
 
 /**
  * Returns a function that defines commands on the given tables, with typed transactions.
@@ -41,10 +50,23 @@ export type DefineCommand<S extends Tables, E extends Events = NoEvents> = <C ex
  * console.log(fsm.apply({ index: 7, term: 1, data })); // { status: 'accepted', index: 7, offset: 1, value: 2 }
  * ```
  */
-export function commandOn<S extends Tables, E extends Events = NoEvents>(_tables: S, _events?: E): DefineCommand<S, E> {
-  return (codec, handler, options = {}) => {
+export function commandOn<S extends Tables, E extends EventSchemas = NoEvents>(
+  _tables: S,
+  _events?: E,
+): DefineCommand<S, E> {
+  return (schema: Schema, handler: unknown, options: CommandOptions<unknown, Schema> = {}) => {
     if (typeof handler !== 'function')
-      throw new MemoirError('DefinitionInvalid', `a handler must be a function, got ${typeof (handler as unknown)}`);
-    return { codec, handler, options };
+      throw new MemoirError('DefinitionInvalid', `a handler must be a function, got ${typeof handler}`);
+    const codec = outputCodec(schema);
+    return { codec, ...(codec !== schema && { schema }), handler, options: withOutputCodecs(options) } as never;
   };
+}
+
+/** Older inputs are only decoded, so their schemas never run. */
+function withOutputCodecs({ upcasts, ...options }: CommandOptions<unknown, Schema>): CommandOptions<unknown> {
+  if (upcasts === undefined) return options;
+  const steps = Object.entries(upcasts).map(
+    ([from, step]) => [from, { ...step, codec: outputCodec(step.codec) }] as const,
+  );
+  return { ...options, upcasts: Object.fromEntries(steps) };
 }

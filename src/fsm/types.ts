@@ -1,4 +1,13 @@
-import type { Codec, Events, NoEvents, ReadableStore, Tables, Transaction } from '../index.js';
+import type {
+  Codec,
+  EventSchemas,
+  NoEvents,
+  ReadableStore,
+  StandardSchema,
+  Tables,
+  Transaction,
+  WrittenOf,
+} from '../index.js';
 
 /** An entry of the replicated log. */
 export interface Entry {
@@ -18,42 +27,47 @@ export interface EntryInfo {
 }
 
 /** The function that executes a command: it reads and writes through `tx`, and returns the answer. */
-export type Handler<S extends Tables, I, A, E extends Events = NoEvents> = (
+export type Handler<S extends Tables, I, A, E extends EventSchemas = NoEvents> = (
   tx: Transaction<S, E>,
   input: I,
   entry: EntryInfo,
 ) => A extends PromiseLike<unknown> ? never : A;
 
 /** A command as defined with `commandOn`. */
-export interface Command<S extends Tables, I, A, E extends Events = NoEvents> {
+export interface Command<S extends Tables, I, A, E extends EventSchemas = NoEvents> {
+  /** The codec of the handler's input. */
   readonly codec: Codec;
+  /** The Standard Schema that makes this input of what is proposed. */
+  readonly schema?: StandardSchema;
   readonly handler: Handler<S, I, A, E>;
   /** `unknown`, because the handler already determines the type of the input. */
   readonly options: CommandOptions<unknown>;
 }
 
 /** The version of a command's input, and how to read older versions. */
-export interface CommandOptions<I> {
+export interface CommandOptions<I, C = Codec> {
   /** The current version of the input; 1 by default. */
   readonly version?: number;
   /** For each version before the current one, how to convert its inputs to the next version. */
-  readonly upcasts?: Readonly<Record<number, Upcast<I>>>;
+  readonly upcasts?: Readonly<Record<number, Upcast<I, C>>>;
 }
 
 /** Converts a command's inputs from one version to the next. */
-export interface Upcast<I> {
+export interface Upcast<I, C = Codec> {
   /** The codec of the older version. */
-  readonly codec: Codec;
+  readonly codec: C;
   readonly to: (input: never) => I | Readonly<Record<string, unknown>>;
 }
 
-export type Commands<S extends Tables, E extends Events = NoEvents> = Readonly<
+export type Commands<S extends Tables, E extends EventSchemas = NoEvents> = Readonly<
   Record<string, Command<S, never, unknown, E>>
 >;
 
-export type InputOf<C> = C extends { readonly handler: (tx: never, input: infer I, entry: EntryInfo) => unknown }
-  ? I
-  : never;
+export type InputOf<C> = C extends { readonly schema: infer Z }
+  ? WrittenOf<Z>
+  : C extends { readonly handler: (tx: never, input: infer I, entry: EntryInfo) => unknown }
+    ? I
+    : never;
 
 /** The union of what the given commands return. */
 export type AnswerOf<C> = {
@@ -128,7 +142,7 @@ export interface StateMachine {
 export type Driven = StateMachine;
 
 /** A deterministic state machine for a replicated log: nodes that apply the same entries have the same state. */
-export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Events = NoEvents> extends Disposable {
+export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends EventSchemas = NoEvents> extends Disposable {
   /** The read-only store: views, indexes, live queries, streams and history. */
   readonly store: ReadableStore<S, E>;
   /** The index of the newest entry that was applied or restored; 0 if there is none. */

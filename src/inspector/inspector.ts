@@ -1,6 +1,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { MemoirError, type Events, type ProjectedStore, type ReadableStore, type Tables, type View } from '../index.js';
+import {
+  MemoirError,
+  type EventSchemas,
+  type ProjectedStore,
+  type ReadableStore,
+  type Tables,
+  type View,
+} from '../index.js';
 import type { Inspected, InspectedProjection } from './inspected.js';
 import { handleRequest } from './request-handler.js';
 import type { Moment, Source } from './source.js';
@@ -48,7 +55,7 @@ const OPTIONS = ['title', 'allowUndo', 'actor', 'queries', 'projections'];
  * const server = createServer(inspector(store, { title: 'Tasks', allowUndo: true }));
  * ```
  */
-export function inspector<S extends Tables, E extends Events>(
+export function inspector<S extends Tables, E extends EventSchemas>(
   store: ReadableStore<S, E>,
   options: InspectorOptions<S> = {},
 ): InspectorHandler {

@@ -1,11 +1,11 @@
 import type fastCheck from 'fast-check';
 import type { Arbitrary, ArrayConstraints, Parameters } from 'fast-check';
 import type { Commands, Fsm, InputOf } from '../fsm.js';
-import { MemoirError, type Events, type NoEvents, type Tables } from '../index.js';
+import { MemoirError, type EventSchemas, type NoEvents, type Tables } from '../index.js';
 import { FsmChecks, type CommandLog, type AnyFsm } from './fsm-checks.js';
 import type { OtherProcess } from './other-process.js';
 
-export interface FsmContractOptions<S extends Tables, C extends Commands<S, E>, E extends Events = NoEvents> {
+export interface FsmContractOptions<S extends Tables, C extends Commands<S, E>, E extends EventSchemas = NoEvents> {
   /** Creates a new, empty machine. Machines must not share anything. */
   readonly create: () => Fsm<S, C, E>;
   /** Arbitraries of fast-check for the inputs, by command. Commands without one are not tested. */
@@ -60,7 +60,7 @@ export interface Check {
  * for (const { run } of checks) await run(); // in a test: for (const { name, run } of checks) it(name, run);
  * ```
  */
-export function fsmContract<S extends Tables, C extends Commands<S, E>, E extends Events = NoEvents>(
+export function fsmContract<S extends Tables, C extends Commands<S, E>, E extends EventSchemas = NoEvents>(
   options: FsmContractOptions<S, C, E>,
 ): readonly Check[] {
   const { create, otherProcess, runs = 50, gaps = true, seed } = options;

@@ -1,13 +1,12 @@
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
-import type { TypeOf } from '../codecs/values/codec.js';
+import type { WrittenOf } from '../codecs/standard-schema/standard-types.js';
 import type { DomainEvent, Events } from '../codecs/definitions/event-types.js';
-import type { Input } from '../codecs/definitions/table-types.js';
 import { checkStreamPosition, type StreamExpectation } from './expectation.js';
 import type { Emitter } from './transaction-types.js';
 
 /** A domain event that has not been emitted yet: its type and data. */
 export type FactOf<E extends Events> = {
-  readonly [N in keyof E & string]: { readonly type: N; readonly data: Input<TypeOf<E[N]>> };
+  readonly [N in keyof E & string]: { readonly type: N; readonly data: WrittenOf<E[N]> };
 }[keyof E & string];
 
 /** A fact of any type. */

@@ -6,6 +6,7 @@ import { ValueError } from '../codecs/bytes/value-error.js';
 import { isStackFull, checkStack } from '../platform/stack-guard.js';
 import { freezePlain, refuseHiddenData, sizeOf } from '../codecs/values/plain-data.js';
 import { blameDepth, TraversalLimits } from '../codecs/values/traversal-limits.js';
+import type { Normalize } from '../codecs/values/validate-and-copy.js';
 import type { AnyEvent } from '../log/batch.js';
 import { handOutEvent } from '../log/hand-out.js';
 import { LoggedStream, streamEvent, type AnyStreamEvent } from '../log/streams/event-stream.js';
@@ -15,6 +16,8 @@ import { batchTooLarge, type WriteContext } from './writes/write-context.js';
 
 /** The event types of a store, by name. */
 export type EventDefinitions = ReadonlyMap<string, EventDefinition>;
+
+type Check = 'validate' | 'normalize';
 
 const NO_OPTIONS = Object.freeze({});
 
@@ -57,12 +60,21 @@ export class EmittedEvents {
     return this.#byStream?.get(stream) ?? [];
   }
 
-  /** Adds an event. If it is refused, the transaction is as before and can go on. */
-  emit(type: unknown, given: unknown, options: { readonly stream?: unknown } = NO_OPTIONS): AnyEvent {
+  /**
+   * Adds an event. If it is refused, the transaction is as before and can go on.
+   *
+   * @param check `normalize` for data that a Standard Schema has returned, and need not accept
+   */
+  emit(
+    type: unknown,
+    given: unknown,
+    options: { readonly stream?: unknown } = NO_OPTIONS,
+    check: Check = 'validate',
+  ): AnyEvent {
     const tx = this.#tx;
     tx.statements++;
     try {
-      const event = this.#add(type, given, options);
+      const event = this.#add(type, given, options, check);
       tx.statements--;
       return event;
     } catch (error) {
@@ -74,13 +86,13 @@ export class EmittedEvents {
     }
   }
 
-  #add(type: unknown, given: unknown, options: { readonly stream?: unknown }): AnyEvent {
+  #add(type: unknown, given: unknown, options: { readonly stream?: unknown }, check: Check): AnyEvent {
     const { development } = this.#tx;
     const definition = this.#definitionOf(type);
     checkOptions('emit', options, ['stream']);
     const { stream } = options;
     if (stream !== undefined) checkStream(stream);
-    const data = this.#normalize(type as string, definition, given);
+    const data = this.#normalize(type as string, definition[check], given);
     checkStack(data);
     this.#charge(data);
     // Only now: a getter in the data may itself have emitted an event.
@@ -103,7 +115,7 @@ export class EmittedEvents {
     });
   }
 
-  #normalize(event: string, { normalize }: EventDefinition, given: unknown): AnyEvent['data'] {
+  #normalize(event: string, normalize: Normalize, given: unknown): AnyEvent['data'] {
     const { development, limits } = this.#tx;
     try {
       if (development) refuseHiddenData(given, 'EventInvalid');

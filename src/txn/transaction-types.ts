@@ -1,7 +1,7 @@
 import type { MemoirError } from '../platform/errors.js';
 import type { DomainEvent, Events, NoEvents } from '../codecs/definitions/event-types.js';
-import type { Input, Tables } from '../codecs/definitions/table-types.js';
-import type { TypeOf } from '../codecs/values/codec.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { WrittenOf } from '../codecs/standard-schema/standard-types.js';
 import type { Batch, Change, Meta } from '../log/batch.js';
 import type { EventStream } from '../log/streams/event-stream.js';
 import type { Writers } from '../projections/queries/view-types.js';
@@ -46,7 +46,7 @@ export interface Emitter<E extends Events> {
    */
   emit<N extends keyof E & string>(
     type: N,
-    data: Input<TypeOf<E[N]>>,
+    data: WrittenOf<E[N]>,
     options?: { readonly stream?: string },
   ): DomainEvent<Pick<E, N>>;
   /** Returns an event stream, including the events of earlier pending transactions and those emitted in this one. */

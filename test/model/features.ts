@@ -23,6 +23,7 @@ import { references } from './features/references.js';
 import { reopening } from './features/reopening.js';
 import { restore } from './features/restore.js';
 import { rows } from './features/rows.js';
+import { standardSchemas } from './features/standard-schemas.js';
 import { streamsAsState } from './features/streams-as-state.js';
 import { undo } from './features/undo.js';
 
@@ -54,6 +55,7 @@ export const features = [
   namedConsumers,
   addedTables,
   migrations,
+  standardSchemas,
   reopening,
   restore,
   compaction,

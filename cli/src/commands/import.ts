@@ -16,6 +16,7 @@ import { openInput, type InputFile } from '../import/input-file.js';
 import type { GivenRow } from '../import/input-rows.js';
 import { addReadingOptions, rowsOf, type ReadingOptions } from '../import/reading-options.js';
 import { writeInBatches, type OnConflict } from '../import/row-writer.js';
+import { inputOf, type TableInput } from '../import/standard-schema.js';
 import { parseSchema, type TableSchema } from '../data/schema.js';
 import type { Terminal } from '../output/terminal.js';
 
@@ -76,10 +77,11 @@ async function importFile(
 ): Promise<void> {
   const program = await loadDefinitions(options.definitions);
   const { library, definitions, toWrite } = program;
-  const table = tableOf(library, definitions, name, options.definitions);
+  const input = inputOf(library, tableOf(library, definitions, name, options.definitions), definitions.tables[name]);
+  const { table } = input;
   const hasLog = await checkFolder(dir, options.create === true);
   const file = await openInput(path, options.encoding, terminal.input);
-  const { rows, refusals } = await readRows(terminal, file, table, options);
+  const { rows, refusals } = await readRows(terminal, file, input, options);
   const { dryRun = false, skipRefused = false, json = false, onConflict } = options;
   const about = { table: name, rows: rows.length + refusals.length, dryRun };
   if (dryRun) {
@@ -128,13 +130,13 @@ async function checkFolder(dir: string, mayCreate: boolean): Promise<boolean> {
 async function readRows(
   terminal: Terminal,
   file: InputFile,
-  table: TableSchema,
+  { table, complete }: TableInput,
   options: ReadingOptions,
 ): Promise<{ readonly rows: readonly GivenRow[]; readonly refusals: readonly Refusal[] }> {
   const rows: GivenRow[] = [];
   const refusals: Refusal[] = [];
   for await (const found of await rowsOf(file, table, options)) {
-    if (found.problem === undefined) rows.push(found);
+    if (found.problem === undefined) rows.push({ line: found.line, row: complete(found.row) });
     else refusals.push({ line: found.line, reason: found.problem });
     if (found.line % 10_000 === 0) terminal.progress(`reading ${file.name}: line ${found.line}`);
   }

@@ -1,9 +1,13 @@
+import type { Schema, Takes } from '../standard-schema/standard-types.js';
 import type { Codec, TypeOf } from '../values/codec.js';
 import type { PersonalFields } from './personal-fields.js';
 import type { FieldNotes, Input } from './table-types.js';
 
-/** The domain events of a store: the codec of each type's data, by the name of the type. */
-export type Events = Readonly<Record<string, Codec>>;
+/** The domain events of a store: the codec or Standard Schema of each type's data, by the name of the type. */
+export type Events = Readonly<Record<string, Schema>>;
+
+/** Domain events that all have io-ts codecs. `EventSchemas` also allows Standard Schemas. */
+export type CodecEvents = Readonly<Record<string, Codec>>;
 
 /** The type of `events` for a store without events. */
 export type NoEvents = Readonly<Record<never, never>>;
@@ -22,7 +26,7 @@ interface EventOf<N, D> {
 }
 
 /** The result of `event`: the codec of an event's data, with its options. */
-export interface EventCodec<D> extends Codec {
+export interface EventCodec<D, W = unknown> extends Codec, Takes<W> {
   readonly is: (value: unknown) => value is D;
 }
 

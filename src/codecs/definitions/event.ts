@@ -1,5 +1,5 @@
 import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
-import { isObject, type Codec, type TypeOf } from '../values/codec.js';
+import { isCodec, isObject, type Codec, type TypeOf } from '../values/codec.js';
 import { copyGraph } from '../values/copy-graph.js';
 import type { EventCodec, EventOptions } from './event-types.js';
 import { toMemoirError } from '../bytes/value-error.js';
@@ -8,11 +8,16 @@ import { normalizer, type Normalize } from '../values/validate-and-copy.js';
 import { personalRules, type PersonalRule } from './personal-fields.js';
 import { dataFields } from './row-fields.js';
 import { shapeOf } from '../shapes/shape-from-codec.js';
+import { readSchema, type ReadSchema } from '../standard-schema/read-schema.js';
+import type { Schema, StandardInput } from '../standard-schema/standard-types.js';
 import type { Shape } from '../shapes/shape.js';
 import { checkMigrationSteps, type MigrationStep } from '../evolution/migration-steps.js';
 
 export interface EventDefinition {
+  /** Checks and copies data that were emitted before. */
   readonly normalize: Normalize;
+  /** Checks and copies data that are being emitted. It is `normalize`, unless a Standard Schema has to run. */
+  readonly validate: Normalize;
   readonly shape: Shape;
   /** Former names of the type. */
   readonly aliases: readonly string[];
@@ -24,13 +29,13 @@ export interface EventDefinition {
 
 type AnyEventOptions = Omit<EventOptions<unknown>, 'personal'> & { readonly personal?: unknown };
 
-const eventOptions = new WeakMap<object, { readonly codec: Codec; readonly options: AnyEventOptions }>();
+const eventOptions = new WeakMap<object, { readonly schema: ReadSchema; readonly options: AnyEventOptions }>();
 
 /**
  * Defines an event type with options for reading older logs, or with personal fields. If it needs neither, pass its
  * codec alone to `events` instead.
  *
- * @param codec an io-ts codec of an object, as for the rows of a table
+ * @param codec an io-ts codec or a Standard Schema of an object, as for the rows of a table
  * @param options former names, defaults for older data, migration steps and personal fields; see {@link EventOptions}
  * @returns the codec to pass in `events`
  * @throws `DefinitionInvalid` with the path of the problem and what to do about it
@@ -48,16 +53,20 @@ const eventOptions = new WeakMap<object, { readonly codec: Codec; readonly optio
  * console.log(events[0]?.data.currency); // CHF
  * ```
  */
-export function event<C extends Codec>(codec: C, options: EventOptions<TypeOf<C>>): EventCodec<TypeOf<C>> {
-  const { name, is, decode, encode } = codecOf('codec', codec);
+export function event<C extends Schema>(
+  codec: C,
+  options: EventOptions<TypeOf<C>>,
+): EventCodec<TypeOf<C>, StandardInput<C>> {
+  const schema = schemaOf('codec', codec);
+  const { name, is, decode, encode } = schema.codec;
   if (!isObject(options))
     throw invalid('options', 'the second argument of event() must be { aliases, fields, migrate, personal }');
   const extra = Object.keys(options).find((key) => !['aliases', 'fields', 'migrate', 'personal'].includes(key));
   if (extra !== undefined) throw invalid(extra, 'is not an option of event(): use aliases, fields, migrate, personal');
-  const result = Object.freeze({ name, is, decode, encode }) as EventCodec<TypeOf<C>>;
-  eventOptions.set(result, { codec, options: copyGraph(options) });
+  const result = Object.freeze({ name, is, decode, encode }) as EventCodec<TypeOf<C>, StandardInput<C>>;
+  eventOptions.set(result, { schema, options: copyGraph(options) });
   // Compile now, so that errors point to this call.
-  compile(codec, options);
+  compile(schema, options);
   return result;
 }
 
@@ -68,9 +77,9 @@ export function eventDefinitionsOf(events: unknown): ReadonlyMap<string, EventDe
     Object.entries(events).map(([name, value]) => {
       if (name === '' || !name.isWellFormed())
         throw invalid(`events.${name}`, 'the name must be a non-empty, well-formed string');
-      const { codec, options } = eventOptions.get(value as object) ?? { codec: codecOf(`events.${name}`, value) };
+      const schema = schemaOf(`events.${name}`, value);
       try {
-        return [name, compile(codec, options)];
+        return [name, compile(schema, eventOptions.get(value as object)?.options)];
       } catch (error) {
         if (!(error instanceof MemoirError) || error.code !== 'DefinitionInvalid') throw error;
         throw new MemoirError(error.code, `events.${name}: ${error.message}`, { path: `events.${name}`, cause: error });
@@ -79,18 +88,24 @@ export function eventDefinitionsOf(events: unknown): ReadonlyMap<string, EventDe
   );
 }
 
-function codecOf(path: string, value: unknown): Codec {
-  const isCodec = isObject(value) && 'is' in value && typeof value.is === 'function' && 'name' in value;
-  if (!isCodec) throw invalid(path, `must be an io-ts codec of an object, got ${show(value)}`);
-  return value as unknown as Codec;
+/** The codec of the data of an event type, as they are stored. @throws `DefinitionInvalid` */
+export function eventCodecOf(path: string, value: unknown): Codec {
+  return schemaOf(path, value).codec;
 }
 
-function compile(codec: Codec, options: AnyEventOptions = {}): EventDefinition {
+function schemaOf(path: string, value: unknown): ReadSchema {
+  const schema = eventOptions.get(value as object)?.schema ?? readSchema(value as Schema);
+  if (isCodec(schema.codec)) return schema;
+  throw invalid(path, `must be an io-ts codec or a Standard Schema of an object, got ${show(value)}`);
+}
+
+function compile({ codec, validate }: ReadSchema, options: AnyEventOptions = {}): EventDefinition {
   const { aliases = [], fields, migrate, personal } = options;
   const known = dataFields(codec, 't.strict, t.type or t.partial');
   try {
     return {
       normalize: normalizer(codec),
+      validate: validate ?? normalizer(codec),
       shape: withFieldOptions(shapeOf(codec), fields, known),
       aliases: checkAliases('aliases', aliases),
       migrations: checkMigrationSteps('migrate', migrate),

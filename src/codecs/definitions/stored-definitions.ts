@@ -9,14 +9,14 @@ import { shapeToJson } from '../shapes/shape-json.js';
 import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';
 import type { Codec } from '../values/codec.js';
 import { event } from './event.js';
-import type { Events } from './event-types.js';
+import type { CodecEvents } from './event-types.js';
 import { table } from './table.js';
 import type { Table, Tables } from './table-types.js';
 
 /** Definitions that were read from files, to pass to `openStore` with `readOnly: true`. */
 export interface StoredDefinitions {
   readonly tables: Tables;
-  readonly events: Events;
+  readonly events: CodecEvents;
   readonly migrate: Migrate<Tables>;
 }
 

@@ -1,6 +1,7 @@
 import type { Brand } from 'io-ts';
 
 import type { KeyPart } from '../keys/key.js';
+import type { StandardSchema } from '../standard-schema/standard-schema.js';
 
 type Present<T> = Exclude<T, undefined>;
 type Names<R> = keyof R & string;
@@ -169,12 +170,17 @@ export interface TableOptions<R, P, I> {
   readonly expires?: NoInfer<TimeField<R>>;
 }
 
-/** A table definition as data, with its row, key and index types. Created by `table`. */
-export interface Table<R = unknown, K = unknown, I = unknown> {
+/**
+ * A table definition as data, with its row, key and index types. Created by `table`. `W` is the input type of its
+ * Standard Schema, if it has one.
+ */
+export interface Table<R = unknown, K = unknown, I = unknown, W = unknown> {
   readonly primaryKey: readonly string[];
   readonly indexes: { readonly [N in keyof I]: I[N] };
+  /** The Standard Schema of the rows; absent for an io-ts codec. */
+  readonly schema?: StandardSchema;
   /** For type inference only; absent at run time. */
-  readonly [types]?: { readonly row: R; readonly key: K };
+  readonly [types]?: { readonly row: R; readonly key: K; readonly input?: W };
 }
 
 declare const derived: unique symbol;
@@ -191,6 +197,8 @@ export type Tables = Readonly<Record<string, Table>>;
 export type RowOf<T> = T extends { readonly [types]?: { readonly row: infer R } } ? R : never;
 /** The primary keys of a table. */
 export type KeyOf<T> = T extends { readonly [types]?: { readonly key: infer K } } ? K : never;
+/** The input type of a table's Standard Schema; `unknown` without one. */
+export type SchemaInputOf<T> = T extends { readonly [types]?: { readonly input?: infer W } } ? W : unknown;
 export type IndexesOf<T> = T extends { readonly indexes: infer I } ? I : never;
 /** The primary key as a tuple, as ranges use it. */
 export type PrimaryTuple<K> = K extends readonly unknown[] ? (K extends Uint8Array ? never : K) : readonly [K];

@@ -1,5 +1,5 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
-import { isObject, type Codec, type TypeOf } from '../values/codec.js';
+import { isCodec, isObject, type Codec, type TypeOf } from '../values/codec.js';
 import { checkAliases, withFieldOptions } from '../schema/field-options.js';
 import { checkIndex, PRIMARY } from './check-index.js';
 import { checkQuota } from './check-quota.js';
@@ -10,13 +10,18 @@ import { allowsUndefined } from '../values/codec.js';
 import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
 import { checkField, checkKeyField, isImmutable, rowFields, type RowFields } from './row-fields.js';
 import { shapeOf } from '../shapes/shape-from-codec.js';
+import { readSchema, type ReadSchema } from '../standard-schema/read-schema.js';
+import type { AcceptsOwnOutput, Schema, StandardInput } from '../standard-schema/standard-types.js';
 import { hasMutableValues, type Shape } from '../shapes/shape.js';
 import type { NoReferences, Reference, ReferenceOptions } from './reference-types.js';
 import type { Declared, IndexSpec, PrimaryField, PrimaryKey, Quota, Table, TableOptions } from './table-types.js';
 
 export interface TableDefinition {
   readonly codec: Codec;
+  /** Checks and copies a row that was written before. */
   readonly normalize: Normalize;
+  /** Checks and copies a row that is being written. It is `normalize`, unless a Standard Schema has to run. */
+  readonly validate: Normalize;
   readonly shape: Shape;
   /** Former names of the table. */
   readonly aliases: readonly string[];
@@ -44,7 +49,7 @@ const definitions = new WeakMap<object, TableDefinition>();
  * Defines a table: the codec of its rows, its primary key and its indexes. The whole definition is validated here.
  *
  * @param codec an io-ts codec of an object: `t.strict`, `t.type`, `t.partial`, intersections of those, `t.readonly`;
- *   a tagged union of objects
+ *   a tagged union of objects. Or a Standard Schema of the same, from Zod, Valibot or ArkType for example
  * @param options `primaryKey`: one field, or a tuple of fields; `indexes`: by name, see {@link IndexSpec};
  *   `references`: by name, see {@link Reference}; `aliases`, `fields`, `limits` and `expires`: see
  *   {@link TableOptions}
@@ -71,18 +76,28 @@ const definitions = new WeakMap<object, TableDefinition>();
  * ```
  */
 export function table<
-  C extends Codec,
+  C extends Schema,
   const P extends PrimaryField<R> | readonly [PrimaryField<R>, ...PrimaryField<R>[]],
   const I extends Readonly<Record<string, IndexSpec<R>>>,
   const F extends Readonly<Record<string, Reference<R>>> = NoReferences,
   // Names the row type for the parameters. The result does not use it, or it would be inferred from the expected type.
   R = TypeOf<C>,
 >(
-  codec: C,
+  codec: C & NoInfer<AcceptsOwnOutput<C>>,
   options: TableOptions<R, P, I> & ReferenceOptions<R, P, F>,
-): Table<TypeOf<C>, PrimaryKey<TypeOf<C>, P>, Declared<I>> {
-  if (!isObject(codec) || typeof codec.is !== 'function' || typeof codec.name !== 'string')
-    throw invalid('codec', `the first argument of table() must be an io-ts codec, got ${show(codec)}`);
+): Table<TypeOf<C>, PrimaryKey<TypeOf<C>, P>, Declared<I>, StandardInput<C>> {
+  return defineTable(readSchema(codec, true), options as never) as never;
+}
+
+type AnyOptions = TableOptions<never, unknown, unknown> & { readonly references?: unknown };
+
+/** As `table`, for a schema that has been read. */
+export function defineTable({ codec, schema, validate }: ReadSchema, options: AnyOptions): Table {
+  if (!isCodec(codec))
+    throw invalid(
+      'codec',
+      `the first argument of table() must be an io-ts codec or a Standard Schema, got ${show(codec)}`,
+    );
   if (!isObject(options)) throw invalid('options', 'the second argument of table() must be { primaryKey, indexes }');
   const fields = rowFields(codec);
   const primaryKey = checkPrimaryKey(options.primaryKey, fields);
@@ -95,6 +110,7 @@ export function table<
   const definition: TableDefinition = {
     codec,
     normalize,
+    validate: validate ?? normalize,
     shape: withFieldOptions(shape, options.fields, fields),
     aliases: options.aliases === undefined ? [] : checkAliases('aliases', options.aliases),
     primaryKey,
@@ -106,10 +122,7 @@ export function table<
     limits: checkQuota('limits', options.limits),
     expires: checkExpires(options.expires, codec, fields),
   };
-  const result: Table<TypeOf<C>, PrimaryKey<TypeOf<C>, P>, Declared<I>> = Object.freeze({
-    primaryKey,
-    indexes: Object.freeze({ ...specs }) as I,
-  });
+  const result = Object.freeze({ primaryKey, indexes: Object.freeze({ ...specs }), ...(schema && { schema }) });
   definitions.set(result, definition);
   return result;
 }

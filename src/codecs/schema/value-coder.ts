@@ -7,27 +7,30 @@ import { toMemoirError, ValueError } from '../bytes/value-error.js';
 import { json } from '../json/json-codec.js';
 import { normalizerOf } from '../values/validate-and-copy.js';
 import { shapeOf } from '../shapes/shape-from-codec.js';
+import { readSchema } from '../standard-schema/read-schema.js';
+import type { StandardSchema } from '../standard-schema/standard-schema.js';
+import type { Schema, WrittenOf } from '../standard-schema/standard-types.js';
 import { TraversalLimits } from '../values/traversal-limits.js';
 
-/** Encodes and decodes the values of one codec. */
-export interface ValueCoder<A> {
+/** Encodes and decodes the values of one codec. `W` is the input type of a Standard Schema. */
+export interface ValueCoder<A, W = A> {
   /**
    * Encodes a value. Equal values have the same bytes on every platform.
    * @throws `RowInvalid`, `UnknownField` with the path in the value
    */
-  encode(value: A): Uint8Array;
+  encode(value: W): Uint8Array;
   /**
-   * Decodes a value, which deep-equals the original.
+   * Decodes a value, which deep-equals the original, or what a Standard Schema has made of it.
    * @throws `Damaged` for malformed bytes
    */
   decode(bytes: Uint8Array): A;
 }
 
 /**
- * Creates an encoder and decoder for the values of an io-ts codec, in the format of table rows. Use it for messages and
+ * Creates an encoder and decoder for the values of a codec, in the format of table rows. Use it for messages and
  * commands whose bytes must be the same on every machine.
  *
- * @param codec the codec of the values
+ * @param codec an io-ts codec, or a Standard Schema, which runs when a value is encoded
  * @param bytes the format: `json` by default, or `avro` from `memoir/avro`
  * @returns the encoder and decoder
  * @throws `DefinitionInvalid` with the path in the codec that cannot be encoded, and what to do about it
@@ -42,14 +45,18 @@ export interface ValueCoder<A> {
  * console.log(coder.decode(bytes)); // { task: 't1', hours: 1.5 }
  * ```
  */
-export function valueCoder<C extends Codec>(codec: C, bytes: ByteCodec = json): ValueCoder<TypeOf<C>> {
+export function valueCoder<C extends StandardSchema>(codec: C, bytes?: ByteCodec): ValueCoder<TypeOf<C>, WrittenOf<C>>;
+/** The same for an io-ts codec. */
+export function valueCoder<C extends Codec>(codec: C, bytes?: ByteCodec): ValueCoder<TypeOf<C>>;
+export function valueCoder(schema: Schema, bytes: ByteCodec = json): ValueCoder<unknown> {
+  const { codec, validate = normalizerOf(codec) } = readSchema(schema);
   const normalize = normalizerOf(codec);
   const { write, read } = bytes.coder(shapeOf(codec), 'memoir.Value');
   return {
     encode(value) {
       try {
         const to = new ByteWriter();
-        write(normalize(value, new TraversalLimits('RowInvalid')), to);
+        write(validate(value, new TraversalLimits('RowInvalid')), to);
         return to.since(0);
       } catch (error) {
         throw toMemoirError(error, `a value of ${codec.name}`);
@@ -60,10 +67,10 @@ export function valueCoder<C extends Codec>(codec: C, bytes: ByteCodec = json): 
         throw new MemoirError('OptionInvalid', 'the argument of decode must be a Uint8Array');
       try {
         const from = new ByteReader(encoded);
-        const value = read(from) as TypeOf<C>;
+        const value = read(from);
         if (!from.done) throw new ValueError('Damaged', `has trailing data at byte ${from.at}`);
         // The bytes may come from another program.
-        return normalize(value, new TraversalLimits('Damaged')) as TypeOf<C>;
+        return normalize(value, new TraversalLimits('Damaged'));
       } catch (error) {
         throw toMemoirError(error instanceof ValueError ? damaged(error) : error, `the bytes of a ${codec.name}`);
       }

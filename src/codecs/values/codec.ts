@@ -12,8 +12,14 @@ export interface Codec {
   readonly encode: (value: never) => unknown;
 }
 
-/** The type of a codec's values. */
-export type TypeOf<C> = C extends { readonly is: (value: unknown) => value is infer A } ? A : never;
+/** The type of a codec's values, or of the output of a Standard Schema. */
+export type TypeOf<C> = C extends {
+  readonly '~standard': { readonly types?: { readonly output: infer O } | undefined };
+}
+  ? O
+  : C extends { readonly is: (value: unknown) => value is infer A }
+    ? A
+    : never;
 
 /** The tags and properties of io-ts codecs that memoir reads. */
 export type Tagged =
@@ -47,6 +53,10 @@ export function tagged(codec: Codec): Tagged | undefined {
 /** True for objects and functions. */
 export function isObject(value: unknown): value is object {
   return (typeof value === 'object' && value !== null) || typeof value === 'function';
+}
+
+export function isCodec(value: unknown): value is Codec {
+  return isObject(value) && typeof (value as Codec).is === 'function' && typeof (value as Codec).name === 'string';
 }
 
 /** Calls only the refinement's own predicate, because its `is` would check the base codec again. */

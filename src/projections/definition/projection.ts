@@ -1,11 +1,17 @@
 import * as t from 'io-ts';
 
+import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
-import { isObject, type Codec, type TypeOf } from '../../codecs/values/codec.js';
+import { isCodec, isObject, type TypeOf } from '../../codecs/values/codec.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
-import { definitionOf, table, type TableDefinition } from '../../codecs/definitions/table.js';
+import { defineTable, definitionOf, table, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { Table, Tables } from '../../codecs/definitions/table-types.js';
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
+import { readSchema } from '../../codecs/standard-schema/read-schema.js';
+import type { AcceptsOwnOutput, Schema } from '../../codecs/standard-schema/standard-types.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
+import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
+import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import { isThenable } from '../../platform/promises.js';
 import { declaredIndexes, indexesNamedIn, type FoldIndex } from './fold-indexes.js';
 import type {
@@ -59,7 +65,7 @@ const VALUE_KEY = 'value';
 
 export interface AnyProjection extends ProjectionSources<Tables, Events> {
   readonly tables?: unknown;
-  readonly value?: Codec;
+  readonly value?: Schema;
   readonly initial?: unknown;
   readonly on: unknown;
 }
@@ -142,14 +148,14 @@ export function projection<
  */
 export function valueProjection<
   const N extends string,
-  C extends Codec,
+  C extends Schema,
   S extends Tables = Readonly<Record<never, never>>,
   E extends Events = NoEvents,
 >(
   options: ProjectionSources<S, E> & {
     readonly name: N;
-    /** The codec of the value. */
-    readonly value: C;
+    /** The codec or Standard Schema of the value. */
+    readonly value: C & NoInfer<AcceptsOwnOutput<C>>;
     /** The value before the first fold. */
     readonly initial: TypeOf<C>;
     readonly on: NoInfer<ValueFolds<TypeOf<C>, S, E>>;
@@ -175,8 +181,8 @@ function define(options: AnyProjection, kind: string, extra: readonly string[], 
   if (!Number.isSafeInteger(version) || version < 1)
     throw invalid('version', `must be a whole number from 1, got ${show(version)}`);
   if (!['log', 'rows'].includes(from)) throw invalid('from', `must be 'log' or 'rows', got ${show(from)}`);
-  const isValue = extra.includes('value');
-  const ownTables = isValue ? { [name]: valueTable(options) } : options.tables;
+  const value = extra.includes('value') ? storedValue(options) : undefined;
+  const ownTables = value === undefined ? options.tables : { [name]: value.table };
   const tables = tablesOf('tables', ownTables);
   if (tables.size === 0) throw invalid('tables', 'must have at least one table');
   for (const [own, { references, expires }] of tables) {
@@ -193,7 +199,6 @@ function define(options: AnyProjection, kind: string, extra: readonly string[], 
     options.indexes === undefined
       ? indexesNamedIn([...folds.changes.values(), ...folds.events.values()], readable)
       : declaredIndexes(options.indexes, readable);
-  const value = isValue ? storedValue(options) : undefined;
   if (from === 'rows' && folds.events.size > 0)
     throw invalid('from', "must be 'log' if there are folds of events: events cannot be recovered from rows");
   const definition = Object.freeze({
@@ -249,12 +254,25 @@ function checkFolds(path: string, folds: object, option: string, known: readonly
   return new Map(entries);
 }
 
-function valueTable({ value, initial }: AnyProjection): Table {
-  const codec = value as unknown as t.Mixed;
-  if (!isObject(codec) || typeof codec.is !== 'function')
-    throw invalid('value', `must be an io-ts codec, got ${show(codec)}`);
-  if (!codec.is(initial)) throw invalid('initial', `must be a value of ${codec.name}, got ${show(initial)}`);
-  return table(t.strict({ id: t.string, value: codec }), { primaryKey: 'id' });
+/** The table of a `valueProjection`, and its initial value as it would be stored. */
+function valueTable({ value, initial }: AnyProjection): Pick<StoredValue, 'table' | 'initial'> {
+  const { codec, validate } = readSchema(value!);
+  if (!isCodec(codec)) throw invalid('value', `must be an io-ts codec or a Standard Schema, got ${show(codec)}`);
+  const row = t.strict({ id: t.string, value: codec as t.Mixed });
+  if (validate === undefined) {
+    if (!codec.is(initial)) throw invalid('initial', `must be a value of ${codec.name}, got ${show(initial)}`);
+    return { table: table(row, { primaryKey: 'id' }), initial: cloneData(initial) };
+  }
+  const validateRow: Normalize = (given, limits) => {
+    const output = validate((given as { readonly value?: unknown }).value, limits);
+    return output === undefined ? { id: VALUE_KEY } : { id: VALUE_KEY, value: output };
+  };
+  const own = defineTable({ codec: row, validate: validateRow }, { primaryKey: 'id' });
+  try {
+    return { table: own, initial: validate(initial, new TraversalLimits('RowInvalid')) };
+  } catch (error) {
+    throw invalid('initial', messageOf(toMemoirError(error, 'must be a value of the schema')));
+  }
 }
 
 interface ValueTableWriter {
@@ -267,13 +285,15 @@ type ValueTables = Readonly<Record<string, ValueTableWriter>>;
 /** The value of a `valueProjection` in its table. */
 interface StoredValue {
   readonly name: string;
+  readonly table: Table;
   readonly initial: unknown;
   readonly read: (db: ValueTables) => unknown;
 }
 
-function storedValue({ name, initial: given }: AnyProjection): StoredValue {
-  const initial = cloneData(given);
-  return { name, initial, read: (db) => (db[name]!.get(VALUE_KEY) ?? { value: cloneData(initial) }).value };
+function storedValue(options: AnyProjection): StoredValue {
+  const { name } = options;
+  const { table: own, initial } = valueTable(options);
+  return { name, table: own, initial, read: (db) => (db[name]!.get(VALUE_KEY) ?? { value: cloneData(initial) }).value };
 }
 
 /** Turns folds of a value into folds of the table that stores it. They get a copy, which they may change. */

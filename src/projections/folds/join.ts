@@ -1,11 +1,13 @@
 import * as t from 'io-ts';
 
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { readSchema } from '../../codecs/standard-schema/read-schema.js';
+import type { AcceptsOwnOutput, Schema, WrittenOf } from '../../codecs/standard-schema/standard-types.js';
 import type { Codec, TypeOf } from '../../codecs/values/codec.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import { rowFields } from '../../codecs/definitions/row-fields.js';
-import { table, type TableDefinition } from '../../codecs/definitions/table.js';
-import type { Declared, IndexesOf, Input, PrimaryKey, RowOf, Tables } from '../../codecs/definitions/table-types.js';
+import { defineTable, definitionOf, table, type TableDefinition } from '../../codecs/definitions/table.js';
+import type { Declared, IndexesOf, PrimaryKey, RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import { codeOf } from '../definition/fold-indexes.js';
 import { readyMadeProjection } from '../definition/projection.js';
 import type { Projection } from '../definition/projection-types.js';
@@ -17,7 +19,7 @@ import type { FoldedChange, FoldedTable, FoldTables, IndexesFor, KeyFields, Row 
 type Only<S extends Tables> = S[keyof S];
 type IndexName<S extends Tables> = (keyof IndexesOf<Only<S>> & string) | 'primaryKey';
 
-export interface JoinOptions<N extends string, L extends Tables, O extends Tables, C extends Codec, P, I> {
+export interface JoinOptions<N extends string, L extends Tables, O extends Tables, C extends Schema, P, I> {
   /** The name of the projection and of its table. */
   readonly name: N;
   /** The two tables to join, each by its name in the store. */
@@ -25,13 +27,13 @@ export interface JoinOptions<N extends string, L extends Tables, O extends Table
   readonly right: O;
   /** An index of each table, or `primaryKey`. Rows with equal keys are joined, so the keys need equally many parts. */
   readonly on: readonly [left: IndexName<L>, right: IndexName<O>];
-  /** The codec of the joined rows. */
-  readonly row: C;
+  /** The codec or Standard Schema of the joined rows. */
+  readonly row: C & NoInfer<AcceptsOwnOutput<C>>;
   /** The primary key of the joined rows. It must be unique for each pair: pairs with the same key share one row. */
   readonly primaryKey: P;
   readonly indexes?: I;
   /** Returns the joined row. Must be a pure function of the two rows. */
-  readonly select: (left: RowOf<Only<L>>, right: RowOf<Only<O>>) => Input<TypeOf<C>>;
+  readonly select: (left: RowOf<Only<L>>, right: RowOf<Only<O>>) => WrittenOf<C>;
   readonly version?: number;
 }
 
@@ -74,7 +76,7 @@ export function join<
   const N extends string,
   const L extends Tables,
   const O extends Tables,
-  C extends Codec,
+  C extends Schema,
   const P extends KeyFields<R>,
   const I extends IndexesFor<R>,
   R = TypeOf<C>,
@@ -92,14 +94,15 @@ export function join<
   }
   const isBare = !Array.isArray(primaryKey);
   const key = [primaryKey].flat() as readonly string[];
-  const joined = new Joined({ name, sides, select: select as never, row, key, isBare });
+  const own = defineTable(readSchema(row, true), { primaryKey, indexes });
+  const joined = new Joined({ name, sides, select: select as never, row: definitionOf(name, own).codec, key, isBare });
   const definition = {
     name,
     version,
     from: 'rows' as const,
     sources: { ...left, ...right },
     indexes: { [one.name]: [one.index], [other.name]: [other.index], ...joined.indexes },
-    tables: { [name]: table(row, { primaryKey, indexes } as never), ...joined.pairTable() },
+    tables: { [name]: own, ...joined.pairTable() },
     on: {
       changes: {
         [one.name]: (tx: FoldTables, change: FoldedChange) => joined.changed(tx, 0, change),

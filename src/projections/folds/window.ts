@@ -4,6 +4,7 @@ import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { compareKeys, type KeyPart } from '../../codecs/keys/key.js';
 import type { TypeOf } from '../../codecs/values/codec.js';
 import type { Events } from '../../codecs/definitions/event-types.js';
+import { eventCodecOf } from '../../codecs/definitions/event.js';
 import { rowFields } from '../../codecs/definitions/row-fields.js';
 import { table } from '../../codecs/definitions/table.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
@@ -75,7 +76,7 @@ export function window<
   if (keep !== Infinity && (!Number.isSafeInteger(keep) || keep < 1))
     throw invalid('keep', `must be a whole number from 1, got ${show(keep)}`);
   const [type, codec] = onlyEntry('of', of, 'event by its type, as in { OrderPaid }');
-  const fields = rowFields(codec);
+  const fields = rowFields(eventCodecOf('of', codec));
   const measures = measuresOf(options.measures, fields);
   const taken = measures.find(([measure]) => measure === 'start' || measure === ROWS);
   if (taken !== undefined) throw invalid(`measures.${taken[0]}`, 'has a reserved name. Rename the measure');

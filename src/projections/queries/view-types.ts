@@ -8,9 +8,11 @@ import type {
   PrimaryTuple,
   Range,
   RowOf,
+  SchemaInputOf,
   Tables,
   UniqueIndex,
 } from '../../codecs/definitions/table-types.js';
+import type { Written } from '../../codecs/standard-schema/standard-types.js';
 
 type AsTuple<K> = K extends readonly unknown[] ? K : never;
 type KeyIn<R, I, N extends keyof I> = AsTuple<IndexKey<R, I[N]>>;
@@ -86,22 +88,25 @@ export interface TableReader<R, K, I> {
   longestPrefix<N extends keyof I & string>(index: N, key: KeyIn<R, I, N>): R | undefined;
 }
 
-/** A table in a transaction, which can also be written. Each statement is atomic. */
-export interface TableWriter<R, K, I> extends TableReader<R, K, I> {
+/**
+ * A table in a transaction, which can also be written. Each statement is atomic. `W` is the input type of its Standard
+ * Schema, if it has one.
+ */
+export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> {
   /**
    * Inserts a row and returns it as stored.
    * @throws `UniqueViolation` with the conflicting row, `RowInvalid`, `UnknownField`, `MissingValue`, `KeyInvalid`,
    *   `RowTooLarge`, `BatchTooLarge`
    */
-  insert(row: Input<R>): R;
+  insert(row: Written<R, W>): R;
   /** Inserts a row, or replaces the one with the same primary key; returns it as stored. Throws as `insert` does. */
-  put(row: Input<R>): R;
+  put(row: Written<R, W>): R;
   /**
    * Updates a row with new values for some fields (undefined removes an optional one), or with a function that returns
    * the new row. Returns the row as stored.
    * @throws `RowNotFound`, `KeyChanged`, and as `insert` does
    */
-  update(key: K, change: Patch<R> | ((row: R) => Input<R>)): R;
+  update(key: K, change: PatchOf<R, W> | ((row: R) => Written<R, W>)): R;
   /** Deletes a row. Returns false if there was none. */
   delete(key: K): boolean;
   /** Deletes the rows that a scan of the range would return; returns their number. */
@@ -110,6 +115,8 @@ export interface TableWriter<R, K, I> extends TableReader<R, K, I> {
 }
 
 export type Patch<R> = { readonly [F in keyof R]?: Input<R[F]> | undefined };
+
+type PatchOf<R, W> = unknown extends W ? Patch<R> : { readonly [F in keyof W]?: W[F] | undefined };
 
 /** The tables of a view, by name. */
 export type Readers<S extends Tables> = {
@@ -120,7 +127,7 @@ export type Readers<S extends Tables> = {
 export type Writers<S extends Tables> = {
   readonly [N in keyof S]: S[N] extends Derived
     ? TableReader<RowOf<S[N]>, KeyOf<S[N]>, IndexesOf<S[N]>>
-    : TableWriter<RowOf<S[N]>, KeyOf<S[N]>, IndexesOf<S[N]>>;
+    : TableWriter<RowOf<S[N]>, KeyOf<S[N]>, IndexesOf<S[N]>, SchemaInputOf<S[N]>>;
 };
 
 /**

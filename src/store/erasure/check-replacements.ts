@@ -1,4 +1,5 @@
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
+import { cloneData } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { StoreParts } from '../store-parts.js';
@@ -16,11 +17,11 @@ export interface ReplacementCheck {
 export function checkReplacements({ engine, settings }: Pick<StoreParts, 'engine' | 'settings'>): ReplacementCheck {
   return {
     event(type, before, after) {
-      if (isBroken(settings.events.get(type)?.normalize, before, after))
+      if (isBroken(settings.events.get(type), before, after))
         throw new MemoirError('EventInvalid', messageFor(`an event ${type}`), { event: type });
     },
     row(table, before, after) {
-      if (isBroken(engine.tables.get(table)?.definition.normalize, before, after))
+      if (isBroken(engine.tables.get(table)?.definition, before, after))
         throw new MemoirError('RowInvalid', messageFor(`a row of ${table}`), { table });
     },
   };
@@ -33,13 +34,19 @@ function messageFor(what: string): string {
   );
 }
 
-function isBroken(normalize: Normalize | undefined, before: unknown, after: unknown): boolean {
-  return normalize !== undefined && accepts(normalize, before) && !accepts(normalize, after);
+/** Checks the structure separately, because the Standard Schema of an event need not accept its own output. */
+function isBroken(
+  definition: Record<'normalize' | 'validate', Normalize> | undefined,
+  before: unknown,
+  after: unknown,
+): boolean {
+  const checks = definition === undefined ? [] : new Set([definition.normalize, definition.validate]);
+  return [...checks].some((check) => accepts(check, before) && !accepts(check, after));
 }
 
 function accepts(normalize: Normalize, value: unknown): boolean {
   try {
-    normalize(value, new TraversalLimits('RowInvalid'));
+    normalize(cloneData(value), new TraversalLimits('RowInvalid'));
     return true;
   } catch {
     return false;

@@ -26,20 +26,26 @@ export function machineOf(options: object): MachineSettings | undefined {
  * Makes tables or event types store the names of maps in the order that they have when they are decoded. Otherwise, a
  * command would find them in the order of insertion on one node, and sorted on another that was restored.
  */
-export function withSortedMaps<D extends { readonly shape: Shape; readonly normalize: Normalize }>(
+export function withSortedMaps<D extends { readonly shape: Shape } & Record<'normalize' | 'validate', Normalize>>(
   definitions: ReadonlyMap<string, D>,
 ): ReadonlyMap<string, D> {
   return new Map(
     [...definitions].map(([name, definition]) => {
-      const { shape, normalize } = definition;
+      const { shape, normalize, validate } = definition;
       if (!/"kind":"(map|plain)"/.test(shapeToJson(shape))) return [name, definition];
       const { write, read } = json.coder(shape, 'memoir.sorted');
-      const sorted: Normalize = (value, limits) => {
-        const to = new ByteWriter();
-        write(normalize(value, limits), to);
-        return read(new ByteReader(to.since(0)));
-      };
-      return [name, { ...definition, normalize: sorted }];
+      const sorting =
+        (copy: Normalize): Normalize =>
+        (value, limits, base) => {
+          const to = new ByteWriter();
+          write(copy(value, limits, base), to);
+          return read(new ByteReader(to.since(0)));
+        };
+      const sorted = sorting(normalize);
+      return [
+        name,
+        { ...definition, normalize: sorted, validate: validate === normalize ? sorted : sorting(validate) },
+      ];
     }),
   );
 }

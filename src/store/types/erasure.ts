@@ -1,5 +1,5 @@
 import type { KeyOf, RowOf, Tables } from '../../codecs/definitions/table-types.js';
-import type { Events } from '../../codecs/definitions/event-types.js';
+import type { CodecEvents } from '../../codecs/definitions/event-types.js';
 import type { Batch, Meta } from '../../log/batch.js';
 import type { RewrittenFiles } from '../../log/byte-log.js';
 import type { Holder } from '../../projections/history/pins.js';
@@ -63,7 +63,10 @@ export interface ErasureReceipt {
   /** Where the search for old texts was unsure, by offset; at most 1,000 for each reason. */
   readonly unsure: readonly ErasureDoubt[];
   /** Only in a dry run: the first 1,000 of `batches`, as they are and as they would be apart from `refolded`. */
-  readonly preview?: readonly { readonly before: Batch<Tables, Events>; readonly after: Batch<Tables, Events> }[];
+  readonly preview?: readonly {
+    readonly before: Batch<Tables, CodecEvents>;
+    readonly after: Batch<Tables, CodecEvents>;
+  }[];
   /** The files of the log that were written again, and those that were removed. */
   readonly files: RewrittenFiles;
   /**

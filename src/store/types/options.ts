@@ -3,7 +3,7 @@ import type { Meta } from '../../log/batch.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { Migrate } from '../../codecs/evolution/current-schema.js';
 import type { Quota, Tables } from '../../codecs/definitions/table-types.js';
-import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { CodecEvents, Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import type { Batch } from '../../log/batch.js';
 import type { Keep } from '../../log/retention-options.js';
@@ -179,7 +179,7 @@ export interface RestoreOptions extends ReadSnapshotOptions {
    *
    * @param last the newest batch of the snapshot, if its id is still remembered
    */
-  readonly lineage?: string | ((snapshot: VerifiedSnapshot, last: Batch<Tables, Events> | undefined) => string);
+  readonly lineage?: string | ((snapshot: VerifiedSnapshot, last: Batch<Tables, CodecEvents> | undefined) => string);
   /**
    * Rebuilds projections that are missing in the snapshot, or were made by another version, from its rows, before the
    * state becomes visible. Without this option, they are refused with `ProjectionStale`, as those with `from: 'log'`

@@ -153,7 +153,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
       else deleteRows(open, open.engine.tables.get(write.table)!, write.keys);
     }
     for (const { type, data, stream } of this.#own.tx.events ?? [])
-      target.emit(type, data, stream === undefined ? {} : { stream });
+      open.emitted.emit(type, data, { stream }, 'normalize');
     for (const [stream, before] of this.#own.tx.truncations ?? []) target.stream(stream).truncate(before);
   }
 

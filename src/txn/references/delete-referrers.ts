@@ -66,7 +66,7 @@ function setNull(tx: WriteContext, table: TableState, { fields }: TableReference
   let normal: unknown;
   try {
     // The codec may have a condition on the whole row.
-    normal = definition.normalize(changed, new TraversalLimits('RowInvalid'), row);
+    normal = definition.validate(changed, new TraversalLimits('RowInvalid'), row);
   } catch (error) {
     throw toMemoirError(error, `a row of ${name}`, { table: name });
   }

@@ -84,7 +84,9 @@ function normalForm({ limits, development }: OpenTransaction, { name, definition
   try {
     // As for rows that callers pass, of which the smallest object counts as 8 bytes.
     const walk = new TraversalLimits('RowInvalid', 'RowTooLarge', limits.rowBytesMax / 8);
-    const row = definition.normalize(before, walk) as Row;
+    // A Standard Schema gets a copy of what is in `base`. A codec would trust it.
+    const isSchema = definition.validate !== definition.normalize;
+    const row = definition.validate(before, walk, isSchema ? before : undefined) as Row;
     keepUnknownFields(before, row);
     if (development) freezePlain(row);
     return row;

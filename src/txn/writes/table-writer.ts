@@ -7,6 +7,7 @@ import { compareKeys, toKey, type Key } from '../../codecs/keys/key.js';
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import { cloneData, isPlainObject, refuseHiddenData } from '../../codecs/values/plain-data.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
+import { checkOutput } from '../../codecs/standard-schema/run-schema.js';
 import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
@@ -149,9 +150,8 @@ export class UntypedTableWriter extends UntypedTableReader {
         );
       }
       if (this.#tx.development) refuseHiddenData(patch, 'RowInvalid');
-      const { normalize } = this.table.definition;
-      const patched = normalize.patch?.(before, patch, this.#traversalLimits());
-      return patched ?? (normalize({ ...before, ...patch }, this.#traversalLimits(), before) as Row);
+      const patched = this.table.definition.validate.patch?.(before, patch, this.#traversalLimits());
+      return patched ?? this.#validated({ ...before, ...patch }, before);
     } catch (error) {
       throw this.#toRowInvalid(error, patch);
     }
@@ -178,10 +178,18 @@ export class UntypedTableWriter extends UntypedTableReader {
   #normalForm(row: unknown, before?: Row): Row {
     try {
       if (this.#tx.development) refuseHiddenData(row, 'RowInvalid');
-      return this.table.definition.normalize(row, this.#traversalLimits(), before) as Row;
+      return this.#validated(row, before);
     } catch (error) {
       throw this.#toRowInvalid(error, row);
     }
+  }
+
+  #validated(row: unknown, before: Row | undefined): Row {
+    const { definition } = this.table;
+    const normal = definition.validate(row, this.#traversalLimits(), before) as Row;
+    if (this.#tx.development && definition.validate !== definition.normalize)
+      checkOutput(definition.validate, normal, this.#traversalLimits());
+    return normal;
   }
 
   #traversalLimits(): TraversalLimits {

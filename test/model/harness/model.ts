@@ -40,6 +40,8 @@ export interface Link {
 export interface Rules {
   /** Runs before each body. */
   atBegin?(draft: Draft): void;
+  /** Returns the row to store for one that a statement writes. */
+  onWrite?(table: string, row: Row): Row;
   /** Runs when a row has been deleted. */
   onDelete?(draft: Draft, table: string, key: string): void;
   /** The error codes of the constraints that the draft breaks, after a statement or at its end. */
@@ -192,7 +194,8 @@ export class Draft {
 
   #writer(table: string): Writer {
     const get = (key: string): Row | undefined => structuredClone(this.state[table]?.[key]);
-    const put = (row: Row, ...broken: readonly string[]): Row => {
+    const put = (given: Row, ...broken: readonly string[]): Row => {
+      const row = this.model.rules.reduce((next, rules) => rules.onWrite?.(table, next) ?? next, given);
       this.#statement(() => this.set(table, row['id'] as string, structuredClone(row)), broken);
       return get(row['id'] as string)!;
     };

@@ -1,4 +1,4 @@
-import type { Codec } from '../../../src/index.js';
+import type { Codec, Schema } from '../../../src/index.js';
 import type { TestRandom } from '../../support/test-random.js';
 import type { KindName } from './kinds.js';
 import type { Rules } from './model.js';
@@ -15,6 +15,8 @@ export interface TablePlan {
 export interface Part extends Rules {
   /** Adds tables, or options of tables. `defined` has the tables later, for references. */
   tables?(plans: Record<string, TablePlan>, defined: Tables): void;
+  /** Defines the rows of a table otherwise than with io-ts. */
+  schemaOf?(plan: TablePlan): Schema | undefined;
   /** Options of the store. Lists of several features are joined. */
   options?(tables: Tables): object;
   /** Options of its log. */

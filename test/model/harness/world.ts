@@ -81,7 +81,8 @@ export class World implements Site {
     for (const [name, { fields, optional, options }] of Object.entries(plans)) {
       const required = t.strict(fields as t.Props);
       const codec = optional === undefined ? required : t.intersection([required, t.partial(optional as t.Props)]);
-      tables[name] = table(codec, { primaryKey: 'id', ...options }) as never;
+      const schema = this.parts.map((part) => part.schemaOf?.(plans[name]!)).find((one) => one !== undefined);
+      tables[name] = table((schema ?? codec) as typeof codec, { primaryKey: 'id', ...options }) as never;
     }
     return tables;
   }

@@ -1,0 +1,72 @@
+import * as t from 'io-ts';
+
+import type { ReadNode } from './read-structure.js';
+import type { StandardSchema } from './standard-schema.js';
+import { list, literals, map, object, scalar, tuple, union } from './structural-codecs.js';
+
+/** The keywords of JSON Schema 2020-12 that describe structure. A schema may also be a boolean, which has none. */
+export interface JsonNode {
+  readonly $ref?: string;
+  readonly type?: string | readonly string[] | undefined;
+  readonly const?: unknown;
+  readonly enum?: readonly unknown[];
+  readonly anyOf?: readonly JsonNode[];
+  readonly oneOf?: readonly JsonNode[];
+  readonly allOf?: readonly JsonNode[];
+  readonly properties?: Readonly<Record<string, JsonNode>>;
+  readonly required?: readonly string[];
+  readonly additionalProperties?: JsonNode | false;
+  readonly patternProperties?: unknown;
+  readonly items?: JsonNode | false;
+  readonly prefixItems?: readonly JsonNode[];
+  readonly minItems?: number;
+}
+
+/** Standard JSON Schema: https://standardschema.dev/json-schema. */
+interface Converter {
+  readonly jsonSchema?: { readonly output: (options: object) => JsonNode };
+}
+
+/** The JSON Schema of a schema's output; one without keywords if the library has none, or cannot express it. */
+export function jsonSchemaOf(schema: StandardSchema, libraryOptions: object | undefined): JsonNode {
+  try {
+    return (schema['~standard'] as Converter).jsonSchema?.output({ target: 'draft-2020-12', libraryOptions }) ?? {};
+  } catch {
+    return {};
+  }
+}
+
+export function jsonReader(root: JsonNode): ReadNode<JsonNode> {
+  return (node, read) => {
+    const { $ref, type, allOf, properties, additionalProperties: rest, items, prefixItems } = node;
+    const members = node.anyOf ?? node.oneOf;
+    const values = node.const === undefined ? node.enum : [node.const];
+    if ($ref) return read(resolve(root, $ref));
+    if (values) return literals(values);
+    if (typeof type === 'object') return union(type.map((one) => read({ ...node, type: one })));
+    if (members && !properties) return union(members.map(read));
+    if (type === 'array') {
+      if (!prefixItems) return list(read(items || {}));
+      return items || (node.minItems ?? Infinity) < prefixItems.length ? undefined : tuple(prefixItems.map(read));
+    }
+    if (type !== 'object') return scalar(type);
+    if (members || allOf || node.patternProperties) return undefined;
+    const fields = Object.entries(properties ?? {});
+    if (rest) return fields.length > 0 ? undefined : map(read(rest));
+    // Within a schema, `{ type: 'object' }` stands for any object.
+    if (!properties && node !== root) return undefined;
+    return object(
+      fields.map(([name, field]) => [
+        name,
+        union([read(field), ...(node.required?.includes(name) ? [] : [t.undefined])]),
+      ]),
+    );
+  };
+}
+
+/** Follows a JSON Pointer without escapes. What it does not find is unknown. */
+function resolve(root: JsonNode, reference: string): JsonNode {
+  let node: unknown = { '#': root };
+  for (const step of reference.split('/')) node = (node as Record<string, unknown> | undefined)?.[step];
+  return node ?? {};
+}

@@ -1,0 +1,44 @@
+import { isObject, tagged, type Codec } from '../values/codec.js';
+import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
+import { ARKTYPE_OPTIONS } from './arktype.js';
+import { jsonReader, jsonSchemaOf } from './json-schema.js';
+import { readStructure, type ReadNode } from './read-structure.js';
+import { schemaRunner } from './run-schema.js';
+import type { StandardSchema } from './standard-schema.js';
+import type { Schema } from './standard-types.js';
+import { readValibot } from './valibot.js';
+import { readZod } from './zod.js';
+
+/** A schema as the rest of memoir uses it. */
+export interface ReadSchema {
+  /** An io-ts codec itself; for a Standard Schema, the structure of its output. */
+  readonly codec: Codec;
+  readonly schema?: StandardSchema;
+  /** Runs a Standard Schema, and returns its output in normal form. */
+  readonly validate?: Normalize;
+}
+
+/** The results of `withShape`. */
+export const withGivenShape = new WeakMap<object, ReadSchema>();
+
+/**
+ * Reads a Standard Schema. Anything else is returned as the codec, unchecked.
+ *
+ * @param isRow true if the schema has to accept its own output
+ */
+export function readSchema(schema: Schema, isRow?: boolean): ReadSchema {
+  // An io-ts codec remains one if a program has given it this property, too.
+  if (!isObject(schema) || !('~standard' in schema) || tagged(schema as never)) return { codec: schema as Codec };
+  if (withGivenShape.has(schema)) return withGivenShape.get(schema)!;
+  const { codec, removable } = readStructure(...readerFor(schema), isRow);
+  return { codec, schema, validate: schemaRunner(schema, normalizerOf(codec), removable) };
+}
+
+/** The root of the schema's description, and the function that reads its nodes. */
+function readerFor(schema: StandardSchema): readonly [root: never, ReadNode<never>] {
+  const { vendor } = schema['~standard'];
+  if ('_zod' in schema) return [schema, readZod] as never;
+  if (vendor === 'valibot') return [schema, readValibot] as never;
+  const root = jsonSchemaOf(schema, vendor === 'arktype' ? ARKTYPE_OPTIONS : undefined);
+  return [root, jsonReader(root)] as never;
+}

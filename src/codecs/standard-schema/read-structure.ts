@@ -1,0 +1,77 @@
+import * as t from 'io-ts';
+
+import { shapeOf } from '../shapes/shape-from-codec.js';
+import { PLAIN, structure, union, type Structure } from './structural-codecs.js';
+
+/**
+ * Returns the structure of the output of one node of a schema; undefined if it cannot be known.
+ *
+ * @param read does the same for another node. Nodes may form cycles
+ * @param transformed returns the structure of what a function makes of an input, whose fields it may rename or remove
+ */
+export type ReadNode<N> = (
+  node: N,
+  read: (node: N) => Structure,
+  transformed: (input: Structure) => Structure,
+) => Structure | undefined;
+
+interface SchemaStructure {
+  readonly codec: Structure;
+  /** The names of fields that functions of the schema may remove on purpose. */
+  readonly removable: ReadonlySet<string>;
+}
+
+/**
+ * Reads the structure of a schema. What cannot be known or encoded becomes plain data.
+ *
+ * @param isRow true if the schema accepts its own output, so that a field that it requires is also in its output
+ */
+export function readStructure<N>(root: N, readNode: ReadNode<N>, isRow?: boolean): SchemaStructure {
+  const done = new Map<N, Structure>();
+  const removable = new Set<string>();
+  const transformed = (input: Structure): Structure => {
+    for (const { props = {} } of partsOf(input)) for (const name of Object.keys(props)) removable.add(name);
+    return plainLike(isRow ? input : t.unknown);
+  };
+  const read = (node: N): Structure => {
+    if (!done.has(node)) {
+      // Stands for the node within itself. memoir looks through this tag, as it does for `t.readonly`.
+      const inner: Structure = structure('{…}', (value) => inner.type!.is(value), {
+        _tag: 'ReadonlyType',
+        type: PLAIN,
+      });
+      done.set(node, inner);
+      done.set(node, (inner.type = readNode(node, read, transformed) ?? PLAIN));
+    }
+    return done.get(node)!;
+  };
+  const codec = read(root);
+  if (!hasShape(codec))
+    // The innermost fields first, so that as much as possible keeps its shape.
+    for (const { props = {} } of [...partsOf(codec)].toReversed())
+      for (const [name, field] of Object.entries(props)) if (!hasShape(field)) props[name] = plainLike(field);
+  return { codec: hasShape(codec) ? codec : PLAIN, removable };
+}
+
+/** Plain data that may be missing if the given values may. */
+function plainLike(codec: Structure): Structure {
+  return codec.is(undefined) ? union([PLAIN, t.undefined]) : PLAIN;
+}
+
+/** A codec and all codecs within it, outer ones first. */
+function partsOf(codec: Structure): ReadonlySet<Structure> {
+  const parts = new Set([codec]);
+  for (const { props = {}, types = [], type, codomain } of parts)
+    for (const part of [...Object.values(props), ...types, type, codomain]) if (part) parts.add(part);
+  return parts;
+}
+
+/** False for what Avro cannot express, such as a union of two lists, or of objects without a tag. */
+function hasShape(codec: Structure): boolean {
+  try {
+    shapeOf(codec);
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,96 @@
+import { messageOf } from '../../platform/error-message.js';
+import { ignoreRejection, isThenable } from '../../platform/promises.js';
+import { atPath, ValueError } from '../bytes/value-error.js';
+import { isObject } from '../values/codec.js';
+import { equalPlain } from '../values/equality.js';
+import { cloneData, isPlainObject } from '../values/plain-data.js';
+import type { TraversalLimits } from '../values/traversal-limits.js';
+import type { Normalize } from '../values/validate-and-copy.js';
+import type { StandardIssue, StandardSchema } from './standard-schema.js';
+
+type Data = Readonly<Record<string, unknown>>;
+
+/**
+ * Returns the function that runs a schema, and copies its output with `normalize`. Its `base` is the stored row that
+ * the value was made from.
+ *
+ * @param removable the names of fields that the schema may remove on purpose
+ */
+export function schemaRunner(schema: StandardSchema, normalize: Normalize, removable: ReadonlySet<string>): Normalize {
+  const standard = schema['~standard'];
+  return (value, limits, base) => {
+    const input = base !== undefined && isPlainObject(value) ? detached(value, base) : value;
+    const result = standard.validate(input);
+    if (isThenable(result)) {
+      ignoreRejection(result);
+      throw noAnswer(schema, input);
+    }
+    if (result.issues) throw refusal(result.issues);
+    // First, because it refuses cycles.
+    const copy = normalize(result.value, limits);
+    refuseDropped(input, result.value, removable);
+    return copy;
+  };
+}
+
+/** Zod also returns a promise if a synchronous check throws. Its `safeParse` throws the error of that check. */
+function noAnswer(schema: object, input: unknown): ValueError {
+  const message = 'cannot be validated: the schema is asynchronous';
+  try {
+    (schema as { safeParse?(input: unknown): unknown }).safeParse?.(input);
+    return new ValueError('RowInvalid', message);
+  } catch (cause) {
+    return new ValueError('RowInvalid', `${message}, or it throws: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** An updated row without its removed fields, and without objects of the stored row, which a schema might modify. */
+function detached(row: Data, base: Data): Data {
+  const fields = Object.entries(row).filter(([, item]) => item !== undefined);
+  return Object.fromEntries(fields.map(([name, item]) => [name, item === base[name] ? cloneData(item) : item]));
+}
+
+/** A long array may have an issue for each element. */
+const ISSUES_IN_MESSAGE = 100;
+
+/** The path is that of the first issue, and the cause is the list of all. */
+function refusal(issues: readonly StandardIssue[]): ValueError {
+  const texts = Array.from(
+    issues,
+    (issue, i) => `${i > 0 ? `${pathOf(issue) || 'it'} ` : ''}is invalid: ${issue.message}`,
+  );
+  const error = new ValueError('RowInvalid', texts.slice(0, ISSUES_IN_MESSAGE).join('; '), { cause: issues });
+  return atPath(error, pathOf(issues[0]), 'RowInvalid');
+}
+
+function pathOf(issue: StandardIssue | undefined): string {
+  return Array.from(issue?.path ?? [], (step) => String(typeof step === 'object' ? step.key : step)).join('.');
+}
+
+/** Throws for the first field of the input that the output lacks. */
+function refuseDropped(input: unknown, output: unknown, removable: ReadonlySet<string>): void {
+  if (input === output || !isObject(input) || !isObject(output)) return;
+  for (const name of Array.isArray(input) ? input.keys() : Object.keys(input)) {
+    const item = (input as Data)[name];
+    try {
+      if (Object.hasOwn(output, name)) refuseDropped(item, (output as Data)[name], removable);
+      else if (item !== undefined && isPlainObject(output) && !removable.has(name as string))
+        throw new ValueError('UnknownField', 'is unknown to the schema: leave it out or add it');
+    } catch (error) {
+      throw atPath(error, name, 'RowInvalid');
+    }
+  }
+}
+
+/** Validates a row again, as its next update will. Throws a `ValueError` if that fails or changes the row. */
+export function checkOutput(validate: Normalize, row: Data, limits: TraversalLimits): void {
+  try {
+    const again = validate(row, limits, row) as Data;
+    for (const name of Object.keys({ ...row, ...again }))
+      if (!equalPlain(row[name], again[name]))
+        throw atPath(new ValueError('RowInvalid', 'has changed'), name, 'RowInvalid');
+  } catch (error) {
+    if (error instanceof ValueError) error.message += '. The schema must accept its own output unchanged';
+    throw error;
+  }
+}

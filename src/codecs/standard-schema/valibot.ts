@@ -1,0 +1,69 @@
+import * as t from 'io-ts';
+
+import type { ReadNode } from './read-structure.js';
+import { intersection, list, literals, map, object, scalar, tuple, union, without } from './structural-codecs.js';
+import type { Structure } from './structural-codecs.js';
+
+/** A schema or action of Valibot 1, as its type declarations describe it. Each type has only its own properties. */
+interface ValibotNode extends Readonly<Record<'wrapped' | 'item' | 'value', ValibotNode>> {
+  readonly kind: string;
+  readonly type: string;
+  /** The first schema, then the actions and further schemas. */
+  readonly pipe?: readonly ValibotNode[];
+  readonly entries: Readonly<Record<string, ValibotNode>>;
+  readonly options: readonly ValibotNode[];
+  readonly items: readonly ValibotNode[];
+  readonly literal: unknown;
+  readonly default: unknown;
+  readonly class?: { readonly name: string };
+  readonly getter: () => ValibotNode;
+}
+
+/** The transformations whose output has the type of their input. */
+const KEEPS_TYPE = /trim|normalize|brand|flavor|readonly|_(case|value)$/;
+
+/** Valibot has a JSON Schema only with a further package. */
+export const readValibot: ReadNode<ValibotNode> = (node, read, transformed) => {
+  const { type, pipe } = node;
+  const afterStep = (input: Structure, step: ValibotNode): Structure => {
+    if (step.kind === 'schema') return read(step);
+    if (step.kind !== 'transformation') return input === t.number && step.type.endsWith('integer') ? t.Int : input;
+    // The others are named to_number, to_date and so on, or their result is unknown.
+    return KEEPS_TYPE.test(step.type) ? input : (scalar(step.type.slice(3)) ?? transformed(input));
+  };
+  if (pipe) return pipe.reduce(afterStep, t.unknown);
+  const absent = [
+    ...(/optional|undefined|ish/.test(type) ? [t.undefined] : []),
+    ...(/null/.test(type) ? [t.null] : []),
+  ];
+  switch (type) {
+    case 'literal':
+      return literals([node.literal]);
+    case 'enum':
+    case 'picklist':
+      return literals(node.options);
+    case 'object':
+    case 'strict_object':
+      return object(Object.entries(node.entries).map(([name, field]) => [name, read(field)]));
+    case 'record':
+      return map(read(node.value));
+    case 'array':
+      return list(read(node.item));
+    case 'tuple':
+    case 'strict_tuple':
+      return tuple(node.items.map(read));
+    case 'union':
+    case 'variant':
+      return union(node.options.map(read));
+    case 'intersect':
+      return node.options.map(read).reduce(intersection);
+    case 'lazy':
+      // With a parameter, it may return another schema for each value.
+      return node.getter.length > 0 ? undefined : read(node.getter());
+    default:
+      if (!('wrapped' in (node as object))) return scalar(node.class?.name ?? type);
+      // optional, exact_optional, undefinedable, nullable and nullish, or their opposites.
+      if (type.startsWith('non_')) return without(read(node.wrapped), absent);
+      return union([read(node.wrapped), ...(node.default === undefined ? absent : [])]);
+  }
+};

@@ -1,0 +1,85 @@
+import * as t from 'io-ts';
+
+import type { ReadNode } from './read-structure.js';
+import { intersection, list, literals, map, object, scalar, tuple, union, without } from './structural-codecs.js';
+
+/** A schema of Zod 4 or Zod Mini, with what `zod/v4/core` declares for the authors of libraries. */
+interface ZodNode {
+  readonly _zod: {
+    readonly def: ZodDefinition;
+    /** All values of an enum or literal. */
+    readonly values?: ReadonlySet<unknown>;
+    readonly bag: { readonly Class?: { readonly name: string } };
+  };
+}
+
+/** Each type has only its own properties. */
+interface ZodDefinition extends Readonly<Record<ZodChild, ZodNode>> {
+  readonly type: string;
+  readonly format?: string;
+  readonly check?: string;
+  readonly checks?: readonly ZodNode[];
+  readonly shape: Readonly<Record<string, ZodNode>>;
+  readonly catchall?: ZodNode;
+  readonly options: readonly ZodNode[];
+  readonly items: readonly ZodNode[];
+  readonly rest?: ZodNode | null;
+  readonly partial?: boolean;
+  readonly mode?: string;
+  readonly getter: () => ZodNode;
+}
+
+type ZodChild = 'innerType' | 'element' | 'keyType' | 'valueType' | 'left' | 'right' | 'in' | 'out';
+
+/** Zod's JSON Schema says nothing of Dates, bigints and bytes, and Zod Mini has none. */
+export const readZod: ReadNode<ZodNode> = (node, read, transformed) => {
+  const { def, values, bag } = node._zod;
+  const checks = [def, ...(def.checks ?? []).map((check) => check._zod.def)];
+  switch (def.type) {
+    case 'number':
+      return checks.some(({ format }) => format?.includes('int')) ? t.Int : t.number;
+    case 'template_literal':
+      return t.string;
+    case 'enum':
+    case 'literal':
+      return literals([...values!]);
+    case 'object':
+      if (def.catchall && def.catchall._zod.def.type !== 'never') return undefined;
+      return object(Object.entries(def.shape).map(([name, field]) => [name, read(field)]));
+    case 'record': {
+      if (def.mode === 'loose') return undefined;
+      const keys = def.partial ? undefined : def.keyType._zod.values;
+      const value = read(def.valueType);
+      return keys ? object([...keys].map((key) => [String(key), value])) : map(value);
+    }
+    case 'array': {
+      const items = list(read(def.element));
+      return checks.some(({ check }) => check === 'overwrite') ? transformed(items) : items;
+    }
+    case 'tuple':
+      return def.rest ? undefined : tuple(def.items.map(read));
+    case 'union':
+      return union(def.options.map(read));
+    case 'intersection':
+      return intersection(read(def.left), read(def.right));
+    case 'optional':
+      return union([read(def.innerType), t.undefined]);
+    case 'nullable':
+      return union([read(def.innerType), t.null]);
+    case 'default':
+    case 'prefault':
+    case 'nonoptional':
+      return without(read(def.innerType), [t.undefined]);
+    case 'catch':
+    case 'readonly':
+      return read(def.innerType);
+    case 'lazy':
+      return read(def.getter());
+    case 'pipe': {
+      const unknown = transformed(read(def.in));
+      return def.out._zod.def.type === 'transform' ? unknown : read(def.out);
+    }
+    default:
+      return scalar(bag.Class?.name ?? def.type);
+  }
+};
