@@ -48,6 +48,11 @@ export class LogRetention {
     return this.#limit === 'all' || typeof this.#parts.parts.settings.retain === 'object';
   }
 
+  /** True if `compact` has dropped batches that the log still has. */
+  get isCompactionDue(): boolean {
+    return this.#parts.parts.retention.compactedBefore > this.#parts.log.floor;
+  }
+
   /** Records in the log that a program without these options must not trim it. Call it before the first append. */
   async markLog(): Promise<void> {
     if (this.#isChosen) await this.#parts.log.markKept?.();

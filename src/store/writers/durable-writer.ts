@@ -230,9 +230,9 @@ export class DurableWriter implements StoreWriter {
     }
   }
 
-  /** If the log has grown, saves a snapshot with which the store opens faster. */
+  /** Saves a snapshot with which the store opens faster, or after which the log deletes what `compact` has dropped. */
   async #saveAtClose(): Promise<void> {
-    if (!this.#schedule.isDueAtClose || this.#queue.hasFailed) return;
+    if (!(this.#schedule.isDueAtClose || this.#retention.isCompactionDue) || this.#queue.hasFailed) return;
     await this.#save().catch((error: unknown) => {
       // A failure of the log has been reported already.
       if (!this.#queue.hasFailed) this.#parts.settings.onError(error);

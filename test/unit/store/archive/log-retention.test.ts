@@ -84,6 +84,14 @@ describe('a new folder', () => {
     );
   });
 
+  it('deletes what `compact` has released at the latest when it is closed', async () => {
+    const folder = await new LedgerFolder().write(400);
+    const store = await folder.open();
+    store.compact(300);
+    await store.close();
+    expect((await folder.open()).floor).toBeGreaterThan(200);
+  });
+
   it('keeps no batches in memory for a holding follower', async () => {
     const store = await new LedgerFolder().open({ keep: { batches: 10 }, retain: 'all', pinnedBytesMax: 3000 });
     const follower = store.follow({ from: 1, hold: true, name: 'slow' });
