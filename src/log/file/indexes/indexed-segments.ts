@@ -94,9 +94,14 @@ export class IndexedSegments implements IndexedLog {
   }
 
   snapshots(): readonly number[] {
+    return snapshotsIn(this.#names()).map(([offset]) => offset);
+  }
+
+  /** The files of the folder. */
+  #names(): readonly string[] {
     const { disk, dir } = this.#parts;
     try {
-      return snapshotsIn(disk.list?.(dir) ?? []).map(([offset]) => offset);
+      return disk.list?.(dir) ?? [];
     } catch (cause) {
       throw unreadableError(dir, cause);
     }
@@ -167,10 +172,10 @@ export class IndexedSegments implements IndexedLog {
   #failure(error: unknown, segment: Segment, offset: number): unknown {
     if (!isFileError(error)) return error;
     this.#known.delete(segment);
-    const { list, disk, dir } = this.#parts;
+    const { list } = this.#parts;
     const path = this.files.pathOf(segment.name);
     if (error instanceof ValueError) return damagedError(error, path, offset);
-    const floor = hasCode(error, 'ENOENT') ? list.floorOf(disk.list?.(dir) ?? []) : list.floor;
+    const floor = hasCode(error, 'ENOENT') ? list.floorOf(this.#names()) : list.floor;
     return offset < floor ? compactedError(list, offset, floor) : unreadableError(path, error);
   }
 }

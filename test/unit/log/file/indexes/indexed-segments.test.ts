@@ -86,6 +86,15 @@ describe('the indexes of a folder', () => {
     expect((await folder.plan().verify()).isWhole).toBe(false);
   });
 
+  it('fail a read with `Damaged` if the folder is gone', async () => {
+    const folder = await new LedgerFolder().write(300);
+    const store = await folder.open();
+    await store.close();
+    for (const path of folder.disk.paths) folder.disk.blocking.remove(path);
+    folder.disk.faults = (_, name) => (name === 'list' ? 'EIO' : undefined);
+    expect(() => store.batch(1)).toThrow(expect.objectContaining({ code: 'Damaged' }));
+  });
+
   it('are right after a crash at any call of the disk', async () => {
     const run = async (disk: SimulatedDisk) => {
       const store = await new LedgerFolder(disk).open({}, { segmentBytes: 2500 });
