@@ -49,6 +49,8 @@ export class Cursor {
   readonly #source: StreamSource;
   readonly #plan: StreamPlan;
   #reader: StoredReader | undefined;
+  /** Set if the stream begins with batches of the window that were not loaded when the store was opened. */
+  #readWindow: ((offset: number) => AnyBatch) | undefined;
   #next: number;
   #skipped = 0;
   #caughtUp: boolean;
@@ -63,6 +65,7 @@ export class Cursor {
     this.#source = source;
     this.#plan = plan;
     this.#next = plan.from === undefined ? log.head + 1 : startOffset(log, plan.from, floor);
+    if (this.isBehind) this.#readWindow = stored?.windowReader?.(this.#next);
     this.#caughtUp = plan.progressEvery === undefined;
     this.#lineage = log.lineage;
     this.#epoch = log.epoch;
@@ -129,10 +132,23 @@ export class Cursor {
   #read(): AnyBatch | undefined {
     const { log, feed, stored } = this.#source;
     if (this.#reader?.isOver === true) this.close();
+    const unloaded = this.#readUnloaded();
+    if (unloaded !== undefined) return unloaded;
     if (stored === undefined || !this.isBehind) return log.at(this.#next);
     if (feed.closed) throw closedError(this.#next);
     this.#reader ??= new StoredReader({ log, feed, stored }, this.#next, () => this.onLoaded?.());
     return this.#reader.take();
+  }
+
+  /** Batches of the window arrive at once, and also after the store has closed, as if they were in memory. */
+  #readUnloaded(): AnyBatch | undefined {
+    try {
+      if (this.isBehind) return this.#readWindow?.(this.#next);
+    } catch {
+      // A restore may be under way. `StoredReader` waits for its end, and reports a fault that remains.
+    }
+    this.#readWindow = undefined;
+    return undefined;
   }
 
   #handleReset(): Marker | undefined {

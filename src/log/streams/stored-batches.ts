@@ -6,6 +6,11 @@ export interface StoredBatches {
   readonly floor: number;
   /** The caller discards it, and what it has read, if the store is restored or values are erased. */
   cursor(): StoredCursor;
+  /**
+   * Reads the batches from an offset on synchronously, if `keep` allows them in memory and they just have not been
+   * loaded. Undefined for older ones.
+   */
+  windowReader?(from: number): ((offset: number) => AnyBatch) | undefined;
   /** Resolves when a restore or erasure that is under way has ended. A read that fails because of one is repeated. */
   whenStable?(): Promise<void>;
 }

@@ -127,6 +127,16 @@ export class LogArchive implements Archive, StoredBatches {
     };
   }
 
+  windowReader(from: number): ((offset: number) => AnyBatch) | undefined {
+    const { retained } = this.#parts;
+    if (from < retained.windowFloor) return undefined;
+    const reader = this.reader(SYNC);
+    return (offset) => {
+      retained.checkBatch(offset, SYNC);
+      return runStepsNow(reader.at(offset));
+    };
+  }
+
   /** The batches from the first one to `last`; undefined if the log no longer has them all. */
   readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
     return this.log.floor > 1 ? undefined : this.#readUpTo(last);

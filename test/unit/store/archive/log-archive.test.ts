@@ -34,6 +34,25 @@ const total = projection({
 
 const sumUpTo = (n: number) => (n * (n + 1)) / 2;
 
+describe('a stream that begins in the window of a store that was opened again', () => {
+  it('gets its batches at once, although they were not loaded', async () => {
+    const store = await (await new LedgerFolder().write(300)).open(SMALL);
+    const [inWindow, older]: [number[], number[]] = [[], []];
+    store.changes({ from: 291 }).subscribe(({ offset }) => inWindow.push(offset));
+    store.changes({ from: 290 }).subscribe({ next: ({ offset }) => older.push(offset), error: () => undefined });
+    expect([store.stats().log.batches, inWindow.length, older.length]).toEqual([0, 10, 0]);
+  });
+
+  it('gets the batches that remain when the store is closed', async () => {
+    const store = await (await new LedgerFolder().write(300)).open();
+    const batches = store.follow({ from: 1 });
+    await store.close();
+    const offsets = [];
+    for await (const { offset } of batches) offsets.push(offset);
+    expect(offsets).toEqual(Array.from({ length: 300 }, (_, i) => i + 1));
+  });
+});
+
 describe('calls without a start', () => {
   it('reach as far back as `keep` if they are synchronous, and otherwise to the first batch', async () => {
     const folder = await new LedgerFolder().write(300);
