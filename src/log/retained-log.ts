@@ -43,6 +43,11 @@ export class RetainedLog implements ReadOnlyLog {
     return this.memory.erasures;
   }
 
+  /** Changes whenever batches that were read may have been replaced. Each of its terms only grows. */
+  get version(): number {
+    return this.epoch + this.erasures + (this.#archive?.version ?? 0);
+  }
+
   get head(): number {
     return this.memory.head;
   }

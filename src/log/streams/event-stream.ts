@@ -166,8 +166,10 @@ export class LoggedStream {
   *#events({ from, to, reverse, limit }: Span): Generator<AnyStreamEvent, void, undefined> {
     // Decoding an old batch takes time, so it is done only once for consecutive events.
     let batch: AnyBatch | undefined;
+    let { version } = this.#log;
     let count = 0;
     for (let next = reverse ? to : from; count < limit && next >= from && next <= to; count++) {
+      if (version !== this.#log.version) [batch, version] = [undefined, this.#log.version];
       this.#assertAvailable(next);
       const location = this.#locate(next, reverse);
       if (location === undefined || location.position < from || location.position > to) return;

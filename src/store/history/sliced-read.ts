@@ -32,27 +32,22 @@ export class SlicedRead {
    * @throws (rejects) `WaitAborted`; `LineageChanged` if the store is restored to other content
    */
   async run<A>(work: (pacer: Pacer) => Steps<A>): Promise<A> {
+    const { retained } = this.#parts;
     for (;;) {
       this.#check();
-      const version = this.#version;
+      const { version } = retained;
       try {
         return await runSteps(work(this.pacer), () => {
           this.#check();
-          if (this.#version !== version) throw new Outdated();
+          if (retained.version !== version) throw new Outdated();
         });
       } catch (error) {
         // An erasure or a restore changes the log before the store knows of it.
         if (error instanceof MemoirError && error.code !== 'WaitAborted')
           await this.#parts.streams.stored?.whenStable?.();
-        if (this.#version === version) throw error;
+        if (retained.version === version) throw error;
       }
     }
-  }
-
-  /** Each of its terms only grows. */
-  get #version(): number {
-    const { log, retained } = this.#parts;
-    return log.epoch + log.erasures + (retained.archive?.version ?? 0);
   }
 
   #check(): void {

@@ -125,6 +125,28 @@ describe('reads in time slices', () => {
   });
 });
 
+describe('an event stream that is being read', () => {
+  it.each([
+    ['in files', SMALL],
+    ['in memory', { keep: { batches: 1000 } }],
+  ])('goes on without the values that an erasure removes from a batch %s', async (_, options) => {
+    const store = await new LedgerFolder().open(options);
+    await store.transact(
+      (tx) => {
+        tx.accounts.put({ id: 77, cents: 1 });
+        for (const cents of [1, 2]) tx.emit('Paid', { cents }, { stream: 'payments' });
+      },
+      { meta: { actor: 'Ada Lovelace' } },
+    );
+    await fill(store, 30);
+    const actors = [];
+    for (const { meta } of store.stream('payments').read()) {
+      if (actors.push(meta.actor) === 1) await store.erase({ table: 'accounts', key: 77 }, { texts: ['Ada Lovelace'] });
+    }
+    expect(actors).toEqual(['Ada Lovelace', 'erased']);
+  });
+});
+
 describe('batches that the definitions cannot read', () => {
   it('fail the read that reaches them, not the opening', async () => {
     const folder = await new LedgerFolder().write(100);
