@@ -110,7 +110,10 @@ export interface LogStart {
 export interface LogChange {
   /** The new body of an entry; undefined if it stays. */
   readonly entry: (entry: Entry) => Uint8Array | undefined;
-  /** The new bytes of a snapshot, or the given ones if it stays; undefined for a damaged one, which is removed. */
+  /**
+   * The new bytes of a snapshot, or the given ones if it stays. Undefined if it is to be removed: it is damaged, or it
+   * cannot be changed, and newer ones have been. So pass the newest first.
+   */
   readonly snapshot: (bytes: Uint8Array) => Promise<Uint8Array | undefined>;
 }
 

@@ -180,7 +180,7 @@ export class BlockRewrite implements LogRewrite {
   async #rewriteSnapshots(): Promise<void> {
     const { log, change } = this.#parts;
     const { values, shelf } = log;
-    for (const name of await values.list(shelf.folder)) {
+    for (const name of (await values.list(shelf.folder)).toReversed()) {
       const before = await values.describe(name);
       if (before === undefined || this.#snapshots.get(name)?.before.parts === before.parts) continue;
       const bytes = await values.getIfIntact(name);

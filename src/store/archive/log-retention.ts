@@ -6,13 +6,10 @@ import { runSteps } from '../../platform/steps.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
 import { STREAMS_TABLE } from '../../txn/stream-state/stream-tables.js';
 import type { StoreParts } from '../store-parts.js';
-import { surplusSnapshots, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
+import { SNAPSHOTS_KEPT, surplusSnapshots, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
 import { DiskWatch } from './disk-watch.js';
 import { buildMissingCheckpoints } from './missing-checkpoints.js';
 import { firstWithin, retentionOf, type LogDefaults } from './retention-limit.js';
-
-/** Snapshots kept for recovery: if the newest is damaged, the one before it is used. */
-const SNAPSHOTS_KEPT = 2;
 
 export interface LogRetentionParts extends RecoveredStore, LogDefaults {}
 

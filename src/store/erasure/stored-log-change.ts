@@ -29,6 +29,7 @@ import { platform } from '../../platform/platform.js';
 import { inSlices } from '../../platform/time-slices.js';
 import { encodeSnapshot } from '../../projections/snapshots/snapshot-encoder.js';
 import { UnknownTables } from '../../projections/snapshots/unknown-tables.js';
+import { SNAPSHOTS_KEPT } from '../archive/checkpoint-spacing.js';
 import { entrySearch } from './byte-search.js';
 import { SLICE_MS } from './history.js';
 import type { Scrubber, StoredNames } from './scrubber.js';
@@ -58,6 +59,8 @@ export class StoredLogChange implements LogChange {
   readonly #today: CurrentSchema;
   readonly #formats = new Map<string, StoredFormat>();
   readonly #mayHave: ReturnType<typeof entrySearch>;
+  /** The offsets of the snapshots that stay. */
+  readonly #snapshots = new Set<number>();
 
   constructor({ scrubber, table, reach }: StoredErasure, codec: ByteCodec, today: CurrentSchema) {
     this.#reach = reach;
@@ -85,19 +88,30 @@ export class StoredLogChange implements LogChange {
   };
 
   readonly snapshot = async (bytes: Uint8Array): Promise<Uint8Array | undefined> => {
+    let offset = Infinity;
     try {
       const file = readSnapshotHeader(bytes, this.#codecs);
+      ({ offset } = file);
       const content = new SnapshotContent();
       for await (const _ of inSlices(verifySnapshotBytes(file, content), SLICE_MS, platform));
       const isChanged = content.scrub(this.#scrubber, file.offset, this.#namesOf(file.schema));
       const changed = isChanged ? await this.#encodeSnapshot(file, content) : bytes;
       await this.#checkMigratedSnapshot(file, changed);
+      this.#snapshots.add(offset);
       return changed;
-    } catch (error) {
-      if (error instanceof ValueError && error.code === 'Damaged') return undefined;
-      throw toMemoirError(error, 'a snapshot of the log');
+    } catch (cause) {
+      if (cause instanceof ValueError && cause.code === 'Damaged') return undefined;
+      const error = toMemoirError(cause, 'a snapshot of the log');
+      if (error instanceof MemoirError && error.code === 'SchemaIncompatible' && this.#isCheckpoint(offset))
+        return undefined;
+      throw error;
     }
   };
+
+  /** True if recovery has newer snapshots. This one can then go: its state is rebuilt from them and the batches. */
+  #isCheckpoint(offset: number): boolean {
+    return [...this.#snapshots].filter((newer) => newer > offset).length >= SNAPSHOTS_KEPT;
+  }
 
   /** Encodes the content of a snapshot with the schema that it was written with. @throws `SchemaIncompatible` */
   async #encodeSnapshot(file: SnapshotFile, content: SnapshotContent): Promise<Uint8Array> {
@@ -179,7 +193,11 @@ export class StoredLogChange implements LogChange {
   #checkMigrated(migrating: BatchDecoder, body: Uint8Array, changed: Uint8Array, offset: number): void {
     const expected = this.#scrubber.batch(migrating.decode(body));
     if (equalPlain(expected.changes, migrating.decode(changed).changes)) return;
-    throw this.#migrationError(`rows of batch ${offset}`, 'let retention drop these batches first', offset);
+    throw this.#migrationError(
+      `rows of batch ${offset}`,
+      'drop these batches first, with `compact` or `retain`',
+      offset,
+    );
   }
 
   /** The same for the rows of a snapshot. */
@@ -222,7 +240,8 @@ function encodeAsWritten({ encoder, decoder }: BatchFormat, batch: AnyBatch): Ui
 
 function misfitError(what: string): MemoirError {
   const reason = `${what} was written under an older definition, which does not allow one of the new values`;
-  const advice = 'Give `fields` or `texts` that fit it, erase the whole row, or let retention drop it first';
+  const advice =
+    'Give `fields` or `texts` that fit it, erase the whole row, or drop it first, with `compact` or `retain`';
   return new MemoirError('SchemaIncompatible', `${reason}. ${advice}`, { reasons: [reason] });
 }
 

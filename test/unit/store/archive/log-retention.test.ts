@@ -132,6 +132,25 @@ describe('checkpoints', () => {
     expect(folder.errors).toEqual([]);
   });
 
+  it('are removed by an erasure that cannot change them, unless recovery needs them', async () => {
+    const folder = new LedgerFolder();
+    const before = await folder.open();
+    await before.transact((tx) => tx.accounts.put({ id: 77, cents: 1 }));
+    await before.restore(await before.snapshot().toBytes());
+    await before.close();
+    const step = (row: { id: number; cents: number }) => (row.id === 77 ? { ...row, id: 78 } : row);
+    const store = await folder.open({ migrate: { accounts: { 2: step } } });
+    const erase = () => store.erase({ table: 'accounts', key: 78 });
+    for (const head of [10, 20]) {
+      await expect(erase()).rejects.toThrow('save two snapshots');
+      await fill(store, head);
+      await store.saveSnapshot();
+    }
+    await erase();
+    expect(offsetsOf(folder.files('snapshot'))).toEqual([10, 20]);
+    expect([store.asOf(1).accounts.size, store.asOf(5).accounts.size]).toEqual([0, 4]);
+  });
+
   it('are passed over and reported if they are damaged', async () => {
     const folder = await new LedgerFolder().write(600);
     const [path] = folder.files('snapshot') as [string];
