@@ -98,14 +98,20 @@ export class Checkpoints implements Listener {
     await scheduler.pause();
     for (let due = retention.checkpointDue; due !== undefined && !this.#hasEnded; due = retention.checkpointDue) {
       await this.#write(due);
-      // Removes the row versions that were kept for the checkpoint, without waiting for the next batch.
-      do {
-        retention.trim();
-        this.trim();
-        await scheduler.pause();
-      } while (retention.needsMaintenance);
+      await this.#removeVersions();
     }
     this.#isRunning = false;
+  }
+
+  /** Removes the row versions that were kept for a checkpoint, without waiting for the next batch. */
+  async #removeVersions(): Promise<void> {
+    const { retention, scheduler } = this.#parts;
+    do {
+      retention.trim();
+      this.trim();
+      await scheduler.pause();
+      // A closed store may need maintenance for ever, since nothing completes its indexes.
+    } while (retention.needsMaintenance && !this.#hasEnded);
   }
 
   async #write(offset: number): Promise<void> {

@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { avro } from '../../../../src/avro.js';
-import { openStore, table, type HistoryOptions } from '../../../../src/index.js';
+import { openStore, readSnapshot, table, type HistoryOptions } from '../../../../src/index.js';
 import { idle } from '../../../support/background-work.js';
 import { batchesRead, fill, filled, Item, numbers, open, wanted } from '../../../support/history-window.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { pauseBetweenSlices, runNextSlices } from '../../../support/time-slices.js';
+import { pauseBetweenSlices, pausedTasks, runNextSlices } from '../../../support/time-slices.js';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -33,6 +33,17 @@ describe('the history option', () => {
     for (let offset = 0; offset <= 100; offset++) expect(numbers(store.asOf(offset))).toEqual(wanted(offset));
     expect(store.stats().history.made).toBe(2);
     store.check();
+  });
+
+  it('ends its work in the background when the store is closed before its indexes are complete', async () => {
+    const snapshot = await readSnapshot(await (await filled({})).snapshot().toBytes());
+    pauseBetweenSlices();
+    const store = open({ batches: 1, checkpointEvery: 2 }, { snapshot });
+    fill(store, 4);
+    await runNextSlices();
+    store.close();
+    for (let i = 0; i < 20; i++) await runNextSlices();
+    expect(pausedTasks()).toBe(0);
   });
 
   it('keeps row versions until the checkpoint that replaces them is complete', async () => {
