@@ -1,9 +1,10 @@
-import type { MemoirError } from '../../platform/errors.js';
+import type { Abort } from '../../platform/abort.js';
+import { checkOptions, type MemoirError } from '../../platform/errors.js';
 import type { StateHash } from '../../codecs/values/state-hash.js';
 import { createBatch, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import type { Listener } from '../../log/memory/feed.js';
-import { compactedError, inFutureError, offsetOf } from '../../log/position.js';
+import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
 import { hashRows } from '../../projections/snapshots/rows-hash.js';
 import { copyRows } from '../../projections/snapshots/snapshot-loader.js';
 import { UnknownTables } from '../../projections/snapshots/unknown-tables.js';
@@ -21,6 +22,7 @@ import { refoldedBatches, type OlderBatches } from './refolded-batches.js';
 import type { StoreParts } from '../store-parts.js';
 import type { ProjectOptions } from '../types/readable-store.js';
 import { checkProjection } from './check-projection.js';
+import { Restart } from './restart.js';
 import type { Parked } from '../../txn/projection-build/parked-batches.js';
 import type { MetadataStart } from '../../txn/metadata/store-metadata.js';
 import { retry, foldError, type RetryPolicy } from '../../txn/projection-build/fold-retry.js';
@@ -98,6 +100,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
   readonly #closing = new AbortController();
   /** True after the source was restored, until the projection has been rebuilt. */
   #isOutdated = false;
+  readonly #restart = new Restart();
   /** Ends the wait for new batches. */
   #wake: () => void = () => {};
   readonly #erasures: FollowerErasures;
@@ -128,7 +131,8 @@ export class ProjectedStore extends ReadableStore implements Listener {
   }
 
   get lag(): number {
-    return Math.max(0, this.#start.source.log.head - this.head);
+    const { head } = this.#start.source.log;
+    return this.#restart.isPending ? Math.max(1, head) : Math.max(0, head - this.head);
   }
 
   get parked(): readonly Parked[] {
@@ -137,6 +141,12 @@ export class ProjectedStore extends ReadableStore implements Listener {
 
   get failure(): MemoirError | undefined {
     return this.#failure;
+  }
+
+  override async waitFor(point: number | Position, options: { readonly signal?: Abort } = {}): Promise<void> {
+    checkOptions('waitFor', options, ['signal']);
+    if (this.#restart.isPending) await this.#restart.ended(options.signal);
+    return super.waitFor(point, options);
   }
 
   override check(): void {
@@ -158,6 +168,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
 
   reset(): void {
     this.#isOutdated = true;
+    this.#restart.begin();
     this.#wake();
   }
 
@@ -168,6 +179,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
   override close(): void {
     if (this.#isOver()) return;
     this.#closing.abort();
+    this.#restart.close();
     for (const leave of this.#leave) leave();
     this.#erasures.close();
     this.#hold.release();
@@ -354,6 +366,7 @@ export class ProjectedStore extends ReadableStore implements Listener {
     // `adopt` moves the tables into the store's own engine.
     this.#state = this.#stateOn(this.#parts.engine, definition);
     this.#parked = reached.parked;
+    this.#restart.end();
     const { head, at } = reached;
     const { settings, log } = this.#start.source;
     replaceState(this.#parts, { engine, head, at, ...projectionMetadata(reached, settings) }, log.lineage);

@@ -132,9 +132,8 @@ describe('a projected store', () => {
     await rows.waitFor(6);
     await store.restore(image);
     put(store, 7);
-    await tick();
-    await tick();
     await rows.waitFor(6);
+    await expect(log.waitFor(6)).rejects.toMatchObject({ code: 'StoreClosed' });
     expect(rows.lineage).toBe(store.lineage);
     expect(rows.now().totals.get('c1')).toEqual({ customer: 'c1', cents: 12, orders: 3 });
     expect(log.failure).toMatchObject({ code: 'OffsetCompacted' });
@@ -146,6 +145,25 @@ describe('a projected store', () => {
     expect(rows.now().orders.size).toBe(20);
     rows.check();
     rows.close();
+  });
+
+  it('is not up to date after a restore of the source until it has been built again', async () => {
+    const store = make();
+    const empty = await store.snapshot().toBytes();
+    using follower = await store.project(totals());
+    await follower.waitFor(put(store, 1).offset);
+    const lags: number[] = [];
+    const waits: Promise<unknown>[] = [];
+    store.changes({ markers: true }).subscribe((item) => {
+      if (!('marker' in item) || item.marker !== 'reset') return;
+      lags.push(follower.lag);
+      waits.push(
+        follower.waitFor(0).then(() => follower.now().totals.size),
+        follower.waitFor(0, { signal: AbortSignal.abort() }).catch(({ code }: MemoirError) => code),
+      );
+    });
+    await store.restore(empty);
+    expect([lags, await Promise.all(waits), follower.lag]).toEqual([[1], [0, 'WaitAborted'], 0]);
   });
 
   it('holds the batches that it has not folded yet, if the option hold is set', async () => {
