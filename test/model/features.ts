@@ -3,6 +3,7 @@ import { asyncTransactions } from './features/async-transactions.js';
 import { clock } from './features/clock.js';
 import { compaction } from './features/compaction.js';
 import { consumers, namedConsumers } from './features/consumers.js';
+import { dryRuns } from './features/dry-runs.js';
 import { effects } from './features/effects.js';
 import { erasure } from './features/erasure.js';
 import { events } from './features/events.js';
@@ -17,18 +18,18 @@ import { liveQueries } from './features/live-queries.js';
 import { migrations } from './features/migrations.js';
 import { modifyingCaller } from './features/modifying-caller.js';
 import { pending } from './features/pending.js';
+import { personalFields } from './features/personal-fields.js';
 import { projections } from './features/projections.js';
 import { rebuilds } from './features/rebuilds.js';
 import { references } from './features/references.js';
 import { reopening } from './features/reopening.js';
 import { restore } from './features/restore.js';
+import { retention } from './features/retention.js';
 import { rows } from './features/rows.js';
 import { standardSchemas } from './features/standard-schemas.js';
 import { streamsAsState } from './features/streams-as-state.js';
+import { stuckRows } from './features/stuck-rows.js';
 import { undo } from './features/undo.js';
-
-/** Temporary: features with known faults, which are being mended. */
-const notYetMended = [erasure, projections, followingProjections, liveQueries, modifyingCaller, undo];
 
 /** All features that programs draw from. The first one is always on. */
 export const features = [
@@ -37,6 +38,7 @@ export const features = [
   indexes,
   limits,
   expiry,
+  stuckRows,
   clock,
   events,
   streamsAsState,
@@ -59,6 +61,9 @@ export const features = [
   reopening,
   restore,
   compaction,
+  retention,
   history,
+  dryRuns,
+  personalFields,
   modifyingCaller,
-].filter((one) => process.env['ALL'] !== undefined || !notYetMended.includes(one));
+];

@@ -15,7 +15,7 @@ const { MEMOIR_PROGRAMS = 80, MEMOIR_PROGRAM } = process.env;
 const PROGRAMS_MAX = 800;
 
 function report({ program, error }: Failure, advice: string): Error {
-  return new Error(`${String(error)}\n\nin this program:\n${printProgram(program)}\n${advice}`, { cause: error });
+  return new Error(`this program fails, see the cause below:\n${printProgram(program)}\n${advice}`, { cause: error });
 }
 
 it('a whole store does what the model does, in programs that cross all pairs of features', async () => {

@@ -2,7 +2,7 @@
 import { feature } from '../harness/feature.js';
 import { WRITABLE } from '../harness/kinds.js';
 import { expectTrue } from '../harness/match.js';
-import { attemptAsync, inTime, signal, type Outcome } from '../harness/outcome.js';
+import { attemptAsync, inTime, signal, until, type Outcome } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Committed } from '../harness/store-types.js';
 import type { Script } from '../harness/transactions.js';
@@ -10,6 +10,8 @@ import type { Script } from '../harness/transactions.js';
 interface Open {
   readonly script: Script;
   readonly outcome: Promise<Outcome<Committed>>;
+  /** How often its body has begun. */
+  readonly runs: () => number;
   resume(): void;
 }
 
@@ -19,12 +21,15 @@ export const asyncTransactions = feature({
   start(world, tookEffect) {
     const { transactions } = world;
     const open: Open[] = [];
+    let runsAtCheck: readonly number[] = [];
 
     async function begin({ before, after }: Record<'before' | 'after', Script['calls']>): Promise<void> {
       const [waiting, resumed] = [signal(), signal()];
+      let runs = 0;
       const outcome = attemptAsync(() =>
         world.writer.transactAsync(
           async (tx) => {
+            runs++;
             const results = transactions.runCalls(tx, { calls: before });
             waiting.resolve();
             await resumed.promise;
@@ -33,7 +38,7 @@ export const asyncTransactions = feature({
           { evenEmpty: true, retry: { firstMs: 1 } },
         ),
       );
-      open.push({ script: { calls: [...before, ...after] }, outcome, resume: resumed.resolve });
+      open.push({ script: { calls: [...before, ...after] }, outcome, runs: () => runs, resume: resumed.resolve });
       await Promise.race([waiting.promise, outcome]);
     }
 
@@ -63,6 +68,9 @@ export const asyncTransactions = feature({
         }),
         'end async': step({ weight: 3, overlaps: true, draw: (random) => random.below(2), run: end }),
       },
+      check: () => void (runsAtCheck = open.map(({ runs }) => runs())),
+      // Each begins again after a short wait, and deletes expired rows then.
+      onRestored: () => until('an async body runs again', () => open.every(({ runs }, i) => runs() > runsAtCheck[i]!)),
       async onClosed() {
         for (const { outcome, resume } of open.splice(0)) {
           resume();

@@ -1,4 +1,5 @@
 // History that is dropped by `keep` or `compact`, or kept as checkpoints in place of rows.
+import { idle } from '../../support/background-work.js';
 import { feature } from '../harness/feature.js';
 import { WRITABLE } from '../harness/kinds.js';
 import { expectTrue } from '../harness/match.js';
@@ -17,6 +18,7 @@ export const compaction = feature({
       options: () => ({ keep: { batches: keep }, ...(history && { history: { ...history } }) }),
       logOptions: () => (snapshotEvery === undefined ? {} : { snapshotEvery }),
       steps: {
+        'let checkpoints be written': step({ run: idle }),
         compact: step({
           kinds: WRITABLE,
           draw: (random) => random.below(6),
@@ -29,8 +31,10 @@ export const compaction = feature({
       },
       check() {
         const { floor } = world.writer;
-        model.keptFrom = Math.max(model.keptFrom, model.head - keep + 1);
         if (floor > 1) tookEffect();
+        // Then `keep` limits only what is in memory.
+        if (world.features.has('history on disk')) return;
+        model.keptFrom = Math.max(model.keptFrom, model.head - keep + 1);
         expectTrue('batches are dropped too early', floor <= model.keptFrom || world.kind === 'state machine', floor);
       },
     };

@@ -67,7 +67,10 @@ class Follower {
     }
     const batch = outcome.value.value;
     // The answer to an earlier question can be older than an erasure or a restore.
-    if (hasWaited && position.wasRestored === true) return true;
+    if (hasWaited && position.wasRestored === true) {
+      if (position.next.includes(batch.offset)) position.next = [...position.next, batch.offset + 1];
+      return true;
+    }
     expectMatch('the offset that a follower gets', batch.offset, anyOf(...position.next));
     if (!hasWaited) this.world.transactions.expectBatch(batch);
     position.next = [batch.offset + 1];

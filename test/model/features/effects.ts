@@ -23,7 +23,7 @@ export const effects = feature({
     const unchecked: { readonly data: Row; readonly erasures: number }[] = [];
 
     async function send({ data }: { data: Row }): Promise<void> {
-      const copy = world.share(data);
+      const copy = world.share(data, 'copy');
       if (receiver === 'up') return void unchecked.push({ data: copy, erasures });
       if (receiver === 'slow') await answer.promise;
       throw new Error(FAILED + String(copy['text']));
@@ -59,7 +59,7 @@ export const effects = feature({
     }
 
     function checkParked(): void {
-      for (const { event, parked } of world.share(world.writer.effects.parked())) {
+      for (const { event, parked } of world.share(world.writer.effects.parked(), 'copy')) {
         const { data } = model.events().find((one) => one.data['no'] === event.data['no'])!;
         expectMatch('a parked event', event.data, data);
         if (data['text'] instanceof Pattern) expectMatch('the error of a parked event', parked!.error, data['text']);

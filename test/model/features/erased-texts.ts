@@ -1,7 +1,11 @@
 // What an erasure does to the texts of events and `meta` that declare nothing. Its search is exact in the clear cases;
 // in the others, the model accepts any text.
-import { Pattern } from '../harness/match.js';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { expectTrue, Pattern } from '../harness/match.js';
 import { rowsOf, type Model } from '../harness/model.js';
+import type { Erasure } from '../harness/part.js';
 import type { Row } from '../harness/store-types.js';
 
 interface OldTexts {
@@ -38,11 +42,7 @@ const wholeWords = (text: string): RegExp => new RegExp(`\\b${text.replaceAll('.
 const hasWords = (text: string, words: string): boolean => wholeWords(words).test(text);
 
 /** @param floor the oldest batch that the store has for certain */
-export function oldTextsOf(
-  { entries }: Model,
-  { table, key, fields }: { table: string; key: string; fields: Row | undefined },
-  floor: number,
-): OldTexts {
+export function oldTextsOf({ entries }: Model, { table, key, fields }: Erasure, floor: number): OldTexts {
   const textsFrom = (offset: number, isOwn: boolean): string[] => {
     const rows = entries.slice(offset).flatMap(({ state }) => rowsOf(state, table));
     const values = rows
@@ -57,7 +57,8 @@ export function oldTextsOf(
   return { all: textsFrom(0, true), certain, ofOthers, spared: textsFrom(floor - 1, false) };
 }
 
-export function scrubTexts(model: Model, { all, certain, ofOthers, spared }: OldTexts): void {
+/** @param isDeclared true if events and `meta` declare their personal fields, so that only a note is searched */
+export function scrubTexts(model: Model, { all, certain, ofOthers, spared }: OldTexts, isDeclared: boolean): void {
   function scrub(value: unknown): unknown {
     if (typeof value !== 'string' && !(value instanceof Scrubbed)) return value;
     const { original, gone } = typeof value === 'string' ? { original: value, gone: [] } : value;
@@ -68,9 +69,30 @@ export function scrubTexts(model: Model, { all, certain, ofOthers, spared }: Old
     return new Scrubbed(original, [...gone, ...certain.filter((text) => hasWords(original, text) && !isInOther(text))]);
   }
   const scrubAll = (row: Row): Row => Object.fromEntries(Object.entries(row).map(([name, one]) => [name, scrub(one)]));
-  model.entries = model.entries.map((entry) => ({
-    ...entry,
-    meta: entry.meta && scrubAll(entry.meta),
-    events: entry.events.map((event) => ({ ...event, data: scrubAll(event.data) })),
-  }));
+  if (!isDeclared) return model.rewriteFacts(scrubAll, scrubAll);
+  model.rewriteFacts(
+    (data) => data,
+    (meta) => ({ ...meta, note: scrub(meta['note']) }),
+  );
+}
+
+/** No file has one of the texts, unless the model still has it somewhere. */
+export function expectNotInFiles({ entries }: Model, dir: string, texts: readonly string[]): void {
+  const known = JSON.stringify(entries.map(({ state, events, meta }) => [state, events, meta])).toLowerCase();
+  const gone = texts.filter((text) => !known.includes(text.toLowerCase()));
+  for (const name of readdirSync(dir)) {
+    const content = readIfThere(join(dir, name));
+    const left = gone.filter((text) => content.includes(text));
+    expectTrue('a file has an erased text', left.length === 0, { name, left });
+  }
+}
+
+/** The store removes files in the background. */
+function readIfThere(path: string): string {
+  try {
+    return readFileSync(path, 'latin1');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return '';
+    throw error;
+  }
 }

@@ -1,15 +1,22 @@
 import * as t from 'io-ts';
 
+import { MemoirError } from '../../../src/index.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
 import { attempt } from '../harness/outcome.js';
 import { statement, step } from '../harness/part.js';
-import { TEXTS } from './rows.js';
+import type { Event } from '../harness/store-types.js';
+import { KEYS, TEXTS } from './rows.js';
 
 export const STREAMS = ['north', 'north-east'];
 
 /** `no` tells the events of a program apart. */
-export const eventTypes = { Noted: t.strict({ no: t.number, text: t.string, amount: t.number }) };
+export const eventTypes = { Noted: t.strict({ no: t.number, person: t.string, text: t.string, amount: t.number }) };
+
+export function expectEvents(found: readonly Event[], expected: readonly Event[]): void {
+  const [a, b] = [found, expected].map((all) => all.map(({ data, position }) => ({ data, position })));
+  expectMatch('the events of a stream', a, b);
+}
 
 export const events = feature({
   name: 'events',
@@ -22,15 +29,10 @@ export const events = feature({
       for (const store of world.stores) {
         const stream = store.stream(name);
         const all = eventsOf(name);
-        const missing = all.slice(0, stream.floor - 1).filter(({ offset }) => offset >= store.floor);
+        const wanted = model.streamOf(name).filter(({ offset }) => offset >= store.floor);
+        const missing = wanted.filter(({ position }) => position! < stream.floor);
         expectTrue('a stream lacks events of batches that are kept', missing.length === 0, missing);
-        const found = world.share([...stream.read({ from: stream.floor })]);
-        const expected = all.slice(stream.floor - 1);
-        expectMatch(
-          'the events of a stream',
-          found.map(({ data, position }) => ({ data, position })),
-          expected.map(({ data, position }) => ({ data, position })),
-        );
+        expectEvents(world.share([...stream.read({ from: stream.floor })], 'copy'), all.slice(stream.floor - 1));
         if (stream.floor === 1) continue;
         expectMatch('reading dropped events', attempt(() => [...stream.read({ from: 1 })]).code, 'OffsetCompacted');
       }
@@ -42,7 +44,12 @@ export const events = feature({
         emit: statement({
           weight: 4,
           draw: (random) => ({
-            data: { no: ++drawn, text: random.pick(TEXTS), amount: random.between(1, 6) },
+            data: {
+              no: ++drawn,
+              person: random.pick(KEYS.people),
+              text: random.pick(TEXTS),
+              amount: random.between(1, 6),
+            },
             ...(random.bool(0.8) && { stream: random.pick(STREAMS) }),
           }),
           run(tx, { data, ...options }) {
@@ -65,6 +72,7 @@ export const events = feature({
             expectMatch('the head of a stream', store.stream(name).head, eventsOf(name).length);
       },
       finish: () => STREAMS.forEach(read),
+      expectsError: (error) => error instanceof MemoirError && error.reason === 'StreamsNotRetained',
     };
   },
 });

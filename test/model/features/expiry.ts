@@ -1,12 +1,9 @@
-import { platform } from '../../../src/platform/platform.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
 import { rowsOf, type State } from '../harness/model.js';
 import { nextTurn, until } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import { MINUTE } from '../harness/world.js';
-
-const { after } = platform;
 
 export const dueSessions = (state: State, at: number): string[] =>
   rowsOf(state, 'sessions')
@@ -17,14 +14,7 @@ export const expiry = feature({
   name: 'expiry',
   settings: (random) => ({ expiry: random.pick(['transactions', 'timer']) }),
   start(world, tookEffect, settings) {
-    /** Timers fire only in a step of their own, so that a program does the same each time. */
-    const timers = new Set<() => void>();
-    const manual: typeof after = (_, target, act) => {
-      const fire = (): void => act(target);
-      timers.add(fire);
-      return () => timers.delete(fire);
-    };
-    Object.assign(platform, { after: manual });
+    world.model.expiring.add('sessions');
     const pass = (minutes: number): void => void (world.time += minutes * MINUTE);
     const dueInStore = (): string[] =>
       world.writer.read((db) => dueSessions({ sessions: { ...[...db['sessions']!.scan()] } as never }, world.time));
@@ -43,7 +33,7 @@ export const expiry = feature({
           draw: (random) => random.between(0, 4),
           async run(minutes) {
             pass(minutes);
-            for (const fire of [...timers]) if (timers.delete(fire)) fire();
+            world.timers.fire();
             await nextTurn();
             if (settings.expiry !== 'timer' || world.kind === 'state machine') return;
             await until('the timer deletes expired rows', () => dueInStore().length === 0);
@@ -52,7 +42,6 @@ export const expiry = feature({
           },
         }),
       },
-      dispose: () => void Object.assign(platform, { after }),
     };
   },
 });

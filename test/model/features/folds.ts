@@ -2,7 +2,7 @@
 import * as t from 'io-ts';
 
 import { average, count, groupBy, join, min, sum, topN } from '../../../src/folds.js';
-import { anyOf, expectMatch } from '../harness/match.js';
+import { expectMatch } from '../harness/match.js';
 import { rowsOf, sortBy, type State } from '../harness/model.js';
 import type { Db, Row, Tables } from '../harness/store-types.js';
 
@@ -35,7 +35,7 @@ export const FOLDS = {
     compute: (state, variant) =>
       groups(rowsOf(state, 'orders'), 'person', (orders) => {
         const prices = orders.map(({ price }) => price).filter((price) => typeof price === 'number');
-        if (prices.length === 0) return { n: orders.length, total: anyOf(null, 0), least: null };
+        if (prices.length === 0) return { n: orders.length, total: null, least: null };
         const total = prices.reduce((a, b) => a + b) / (variant === 0 ? 1 : prices.length);
         return { n: orders.length, total, least: Math.min(...prices) };
       }),

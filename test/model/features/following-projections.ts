@@ -2,7 +2,7 @@
 import type { ProjectedStore } from '../../../src/index.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
-import { until } from '../harness/outcome.js';
+import { attemptAsync } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Tables } from '../harness/store-types.js';
 import { checkFold, FOLDS, type FoldName } from './folds.js';
@@ -25,8 +25,7 @@ export const followingProjections = feature({
       },
       async check() {
         for (const [name, follower] of followers) {
-          const isLevel = (): boolean => follower.head === world.reader.head && follower.lag === 0;
-          await until('a projection catches up', () => follower.failure !== undefined || isLevel());
+          await attemptAsync(() => follower.waitFor(world.reader.head));
           expectMatch('the failures of a projection', [follower.failure, follower.parked], [undefined, []]);
           follower.read((db) => checkFold(name, db, world.model.last.state, 0));
           tookEffect();

@@ -1,10 +1,24 @@
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
 import { difference } from '../harness/model.js';
-import { attempt } from '../harness/outcome.js';
+import { attemptAsync } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Store } from '../harness/store-types.js';
 import { KEYS } from './rows.js';
+
+/** The synchronous methods that read the past, or those that return promises. They reach back to `oldest`. */
+function pastOf(store: Store, isAsync: boolean) {
+  const oldest = isAsync ? store.retainedFrom : store.floor;
+  return {
+    oldest,
+    asOf: (offset: number) => (isAsync ? store.asOfAsync(offset) : store.asOf(offset)),
+    steps: () => (isAsync ? store.stepsAsync() : store.steps({ from: oldest })),
+    diff: (from: number, to: number) => (isAsync ? store.diffAsync(from, to) : store.diff(from, to)),
+    history: (table: string, key: string) => (isAsync ? store.historyAsync(table, key) : store.history(table, key)),
+  };
+}
+
+type Past = ReturnType<typeof pastOf>;
 
 export const history = feature({
   name: 'history',
@@ -14,34 +28,40 @@ export const history = feature({
 
     /** Each reads all that a store has of the past, by one of its methods. */
     const readers = {
-      asOf(store: Store): void {
-        for (const offset of offsetsFrom(store.floor - 1).reverse()) {
-          using view = store.asOf(offset);
+      async asOf({ oldest, asOf }: Past): Promise<void> {
+        for (const offset of offsetsFrom(oldest - 1).reverse()) {
+          using view = await asOf(offset);
           world.checkView(view, offset);
         }
-        if (store.floor === 1) return;
-        expectMatch('a state that is dropped', attempt(() => store.asOf(store.floor - 2)).code, 'OffsetCompacted');
+        if (oldest > 1)
+          expectMatch('a dropped state', (await attemptAsync(() => asOf(oldest - 2))).code, 'OffsetCompacted');
       },
-      batch(store: Store): void {
-        for (const offset of offsetsFrom(store.floor)) transactions.expectBatch(world.share(store.batch(offset)));
+      async steps({ oldest, steps }: Past): Promise<void> {
+        if (oldest > model.head) return;
+        const offsets = [];
+        for await (const { batch, view } of steps()) {
+          const { offset } = batch;
+          transactions.adoptUpTo(offset);
+          transactions.expectBatch(world.share(batch));
+          world.checkView(view, offset);
+          offsets.push(offset);
+        }
+        expectMatch('the offsets of steps', offsets, offsetsFrom(oldest));
       },
-      steps(store: Store): void {
-        for (const { batch, view } of store.steps()) world.checkView(view, batch.offset);
-      },
-      diff(store: Store): void {
-        for (const from of offsetsFrom(store.floor - 1)) {
-          const found = transactions.ofTables(world.share(store.diff(from, model.head)));
+      async diff({ oldest, diff }: Past): Promise<void> {
+        for (const from of offsetsFrom(oldest - 1)) {
+          const found = transactions.ofTables(world.share(await diff(from, model.head)));
           expectMatch('a diff', found, difference(model.stateAt(from), model.last.state));
         }
       },
-      history(store: Store): void {
-        const changes = offsetsFrom(store.floor).flatMap((offset) =>
+      async history({ oldest, history: historyOf }: Past): Promise<void> {
+        const changes = offsetsFrom(oldest).flatMap((offset) =>
           difference(model.stateAt(offset - 1), model.stateAt(offset)).map((change) => ({ ...change, offset })),
         );
         for (const [table, keys] of Object.entries(KEYS))
           for (const key of keys) {
             const found = world
-              .share(store.history(table, key))
+              .share(await historyOf(table, key))
               .map(({ offset, before, after }) => ({ table, key, before, after, offset }))
               .filter((change) => transactions.ofTables([change]).length > 0);
             const expected = changes.filter((change) => change.table === table && change.key === key);
@@ -50,15 +70,23 @@ export const history = feature({
       },
     };
 
-    function read(method: keyof typeof readers): void {
-      for (const store of world.stores) readers[method](store);
+    async function read({ method, isAsync }: { method: keyof typeof readers; isAsync: boolean }): Promise<void> {
+      for (const store of world.stores) await readers[method](pastOf(store, isAsync));
       if (model.head > 0) tookEffect();
     }
 
     const methods = Object.keys(readers) as (keyof typeof readers)[];
     return {
-      steps: { 'read the past': step({ weight: 3, draw: (random) => random.pick(methods), run: read }) },
-      finish: () => methods.forEach(read),
+      steps: {
+        'read the past': step({
+          weight: 3,
+          draw: (random) => ({ method: random.pick(methods), isAsync: random.bool(0.5) }),
+          run: read,
+        }),
+      },
+      async finish() {
+        for (const method of ['steps', 'history'] as const) await read({ method, isAsync: false });
+      },
     };
   },
 });

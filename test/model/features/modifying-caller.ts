@@ -5,19 +5,19 @@ import { statement } from '../harness/part.js';
 import { MINUTE } from '../harness/world.js';
 import { drawKey } from './rows.js';
 
-const isRow = (value: Record<string, unknown>): boolean =>
-  'id' in value && ['city', 'person', 'n'].some((field) => field in value);
+/** In production, callers get the stored rows and the stored data of events, and must leave them alone. */
+const isStored = (name: string, value: object): boolean =>
+  ['before', 'after', 'data'].includes(name) || ('id' in value && !('offset' in value) && !('root' in value));
 
-/** Changes all that is not frozen, except what `spares` accepts. */
-function deface(value: unknown, spares: (value: Record<string, unknown>) => boolean, seen = new Set<unknown>()): void {
-  if (!isObject(value) || seen.has(value) || spares(value)) return;
+/** Changes all that is not frozen. */
+function deface(value: unknown, sparesStored: boolean, name = '', seen = new Set<unknown>()): void {
+  if (!isObject(value) || seen.has(value) || (sparesStored && isStored(name, value))) return;
   seen.add(value);
   if (value instanceof Date) return void value.setTime(0);
   if (value instanceof Uint8Array) return void value.fill(0);
-  for (const [name, field] of Object.entries(value)) {
-    deface(field, spares, seen);
-    if (!isObject(field)) Reflect.set(value, name, 'defaced');
-  }
+  for (const [field, inner] of Object.entries(value))
+    if (isObject(inner)) deface(inner, sparesStored, field, seen);
+    else Reflect.set(value, field, 'defaced');
   if (Array.isArray(value) && !Object.isFrozen(value)) value.shift();
 }
 
@@ -25,7 +25,7 @@ export const modifyingCaller = feature({
   name: 'a modifying caller',
   start: (world, tookEffect) => ({
     onShared(value, what) {
-      deface(value, (one) => what === 'result' && isRow(one));
+      deface(value, what === 'result' && world.mode === 'production');
       tookEffect();
     },
     statements: {

@@ -25,6 +25,8 @@ export const rebuilds = feature({
   start(world, tookEffect) {
     const { model } = world;
     let [version, since] = [1, 0];
+    /** An erasure could not fold it again, so that it may still count erased amounts. */
+    let isInexact = false;
     return {
       options: () => ({ events: eventTypes, projections: [revenue(version)] }),
       steps: {
@@ -44,9 +46,14 @@ export const rebuilds = feature({
           },
         }),
       },
+      onErased({ searched }) {
+        if (!searched.includes('revenue')) return;
+        expectTrue('a projection is searched although the log is complete', world.oldestCertain() > 1, searched);
+        isInexact = true;
+      },
       onRestored: () => void (since = Math.min(since, model.head)),
       checkView(db, offset) {
-        if (offset < since) return;
+        if (offset < since || isInexact) return;
         const total = model.events(offset).reduce((sum, { data }) => sum + version * (data['amount'] as number), 0);
         world.unlessStale(offset, () => expectMatch('the revenue', db['revenue']!.get('value')?.['value'] ?? 0, total));
       },

@@ -49,7 +49,11 @@ function drawFields(random: TestRandom, world: World, table: TableName): Row {
 }
 
 export function drawScript(random: TestRandom, world: World): Script {
-  const meta = { actor: random.pick(ACTORS), ...(random.bool(0.3) && { note: random.pick(TEXTS) }) };
+  const meta = {
+    actor: random.pick(ACTORS),
+    ...(random.bool(0.3) && { note: random.pick(TEXTS) }),
+    ...(random.bool(0.2) && { person: random.pick(KEYS.people), age: 36 }),
+  };
   return { calls: world.transactions.drawCalls(random), meta, ...(random.bool(0.2) && { throws: true }) };
 }
 

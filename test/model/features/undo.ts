@@ -30,8 +30,10 @@ function revert(draft: Draft, offset: number): void {
     }
 }
 
-/** True if a row is missing because it has expired since an offset, or one that it referred to has. */
-function hasExpired({ model, found }: Draft, since: number, table: string, key: string): boolean {
+/** True if a row is missing, and would have expired by now, or has expired since an offset, alone or with another. */
+function hasExpired({ model, found, at }: Draft, since: number, table: string, key: string): boolean {
+  const until = model.stateAt(since)[table]?.[key]?.['until'] ?? Infinity;
+  if (model.expiring.has(table) && found[table]?.[key] === undefined && Number(until) <= at) return true;
   const states = [...model.entries.slice(since).flatMap((entry) => [entry.found, entry.state]), found];
   const lastSeen = states.findLastIndex((state) => state[table]?.[key] !== undefined);
   return lastSeen % 2 === 1;
@@ -93,8 +95,9 @@ export const undo = feature({
             transactions.track(
               () => stacks.get(writer)![stack](actor, options) as Committed | undefined,
               (outcome) => {
-                // A stack may have lost what retention has dropped, and what an erasure has emptied.
-                const isComplete = writer.floor === 1 && model.entries.every(({ erased }) => erased === undefined);
+                // A stack may have lost what is no longer in memory, and what an erasure has emptied.
+                const isInMemory = writer.floor === 1 && !world.features.has('history on disk');
+                const isComplete = isInMemory && model.entries.every(({ erased }) => erased === undefined);
                 const undone = (outcome.value as { meta?: Row } | undefined)?.meta?.['undoes'] as number | undefined;
                 const offset = isComplete ? stacksOf(model, actor)[stack].at(-1) : undone;
                 if (offset !== undefined && matches(outcome, { value: undefined }))

@@ -120,20 +120,21 @@ const stateMachines: Open = async (site, snapshot) => {
   const restore = async (bytes: Uint8Array): Promise<void> => {
     for (const node of nodes) await node.restore(bytes);
   };
-  // Raft uses some indexes for itself.
-  const apply = (data: Uint8Array) => {
-    const entry = { index: leader.appliedIndex + 2, term: 1, data };
-    return nodes.map((node) => node.apply(entry));
-  };
   if (snapshot !== undefined) await restore(snapshot);
-  if ('streamsAsState' in site.options()) for (const data of leader.setupEntries({ at: site.now() })) apply(data);
+  const propose = (data: Uint8Array) => {
+    // Raft uses some indexes for itself.
+    const entry = { index: leader.appliedIndex + 2, term: 1, data };
+    const [answer, other] = nodes.map((node) => node.apply(entry));
+    expectMatch('the answer of another node', other, answer);
+    return answer!;
+  };
+  for (const data of leader.setupEntries({ at: site.now() })) propose(data);
   return {
     ...deploymentOf(...nodes.map((node) => node.store).toReversed()),
     transact(body) {
-      const [answer, other] = apply(leader.encode('run', bodies.push(body) - 1, { at: site.now() }));
-      expectMatch('the answer of another node', other, answer);
-      if (answer?.status === 'accepted') return { offset: answer.offset, result: answer.value };
-      throw new Refusal(answer?.status === 'rejected' ? answer.code : String(answer?.status));
+      const answer = propose(leader.encode('run', bodies.push(body) - 1, { at: site.now() }));
+      if (answer.status === 'accepted') return { offset: answer.offset, result: answer.value };
+      throw new Refusal(answer.status === 'rejected' ? answer.code : answer.status);
     },
     restore,
     close: () => Promise.resolve(nodes.forEach((node) => node.close())),
@@ -159,5 +160,6 @@ export const SHARED: readonly KindName[] = ['shared', 'many writers'];
 export const ON_A_LOG: readonly KindName[] = [...IN_FILES, ...SHARED];
 /** Kinds that have `transact` and all that goes with it, in place of commands. */
 export const WRITABLE: readonly KindName[] = ['memory', 'replica', ...ON_A_LOG];
+export const ERASABLE: readonly KindName[] = ['memory', 'replica', ...IN_FILES];
 /** Kinds with a single store, whose definitions no other one has to follow. */
 export const ALONE: readonly KindName[] = ['memory', 'file', 'sync'];

@@ -19,8 +19,8 @@ export interface Entry {
   readonly written: readonly string[];
   /** The last number of the sequence. */
   readonly sequence: number;
-  /** The first position of each stream that was truncated. */
-  readonly starts?: Readonly<Record<string, number>> | undefined;
+  /** By stream: the position of the first event that no truncation has removed. */
+  readonly starts: Readonly<Record<string, number>>;
   /** It had neither changes nor events when it was appended. */
   readonly isEmpty?: boolean;
   /** For the batch of an erasure: the present rows that it has changed, as `table/key`. */
@@ -42,6 +42,8 @@ export interface Rules {
   atBegin?(draft: Draft): void;
   /** Returns the row to store for one that a statement writes. */
   onWrite?(table: string, row: Row): Row;
+  /** Runs before a row is read by its key. */
+  onRead?(draft: Draft, table: string, key: string): void;
   /** Runs when a row has been deleted. */
   onDelete?(draft: Draft, table: string, key: string): void;
   /** The error codes of the constraints that the draft breaks, after a statement or at its end. */
@@ -76,10 +78,12 @@ export function difference(from: State, to: State): (Change & { readonly key: st
 
 export class Model {
   /** By offset. The first one is the empty state. */
-  entries: readonly Entry[] = [{ at: 0, events: [], found: {}, state: {}, written: [], sequence: 0 }];
+  entries: readonly Entry[] = [{ at: 0, events: [], found: {}, state: {}, written: [], sequence: 0, starts: {} }];
   /** The store may have dropped the batches before this one for good. */
   keptFrom = 1;
   links: readonly Link[] = [];
+  /** The tables whose rows expire at `until`. */
+  readonly expiring = new Set<string>();
 
   constructor(readonly rules: readonly Rules[]) {}
 
@@ -101,12 +105,28 @@ export class Model {
     return this.entries.slice(0, upTo + 1).flatMap(({ events }, offset) => events.map((one) => ({ ...one, offset })));
   }
 
+  /** The events of a stream that no truncation has removed. */
+  streamOf(name: string): (Event & { readonly offset: number })[] {
+    return this.events().filter(
+      ({ stream, position }) => stream === name && position! >= (this.last.starts[name] ?? 1),
+    );
+  }
+
   begin(now: number): Draft {
     return new Draft(this, Math.max(now, this.last.at));
   }
 
   append(entry: Entry): void {
     this.entries = [...this.entries, entry];
+  }
+
+  /** Changes the data of all events, and all `meta`. */
+  rewriteFacts(changeData: (data: Row) => Row, changeMeta: (meta: Row) => Row): void {
+    this.entries = this.entries.map((entry) => ({
+      ...entry,
+      events: entry.events.map((event) => ({ ...event, data: changeData(event.data) })),
+      meta: entry.meta && changeMeta(entry.meta),
+    }));
   }
 
   /** Changes all versions of all rows. A row for which `change` returns undefined has never existed. */
@@ -154,12 +174,10 @@ export class Draft {
       nextId: () => ++this.sequence,
       stream: (name) => {
         const events = [...this.model.events(), ...this.events].filter(({ stream }) => stream === name);
-        const start = (): number => this.starts?.[name] ?? 1;
-        return {
-          head: events.length,
-          read: () => events.slice(start() - 1),
-          truncate: (before) => void (this.starts = { ...this.starts, [name]: Math.max(start(), before) }),
-        };
+        const start = this.starts[name] ?? 1;
+        const truncate = (before: number) => void (this.starts = { ...this.starts, [name]: Math.max(start, before) });
+        const head = events.length;
+        return { head, read: () => events.slice(start - 1), truncate, delete: () => truncate(head + 1) };
       },
     };
     return new Proxy(tools as Tx, { get: (own, name: string) => own[name] ?? this.#writer(name) });
@@ -200,7 +218,10 @@ export class Draft {
       return get(row['id'] as string)!;
     };
     return {
-      get,
+      get: (key) => {
+        for (const rules of this.model.rules) rules.onRead?.(this, table, key);
+        return get(key);
+      },
       scan: () => structuredClone(rowsOf(this.state, table)),
       put,
       insert: (row) => (get(row['id'] as string) === undefined ? put(row) : put(row, 'UniqueViolation')),

@@ -1,8 +1,8 @@
-import type { Codec, Schema } from '../../../src/index.js';
+import type { Codec, ErasureReceipt, Schema } from '../../../src/index.js';
 import type { TestRandom } from '../../support/test-random.js';
 import type { KindName } from './kinds.js';
 import type { Rules } from './model.js';
-import type { Db, Tables, Tx } from './store-types.js';
+import type { Db, Row, Tables, Tx } from './store-types.js';
 
 /** A table before it is defined. Its primary key is `id`. */
 export interface TablePlan {
@@ -42,14 +42,21 @@ export interface Part extends Rules {
   onClosing?(): void;
   onClosed?(): Promise<void> | void;
   onRestored?(): Promise<void> | void;
-  onErased?(): void;
-  /** Called last, also if the program has failed. */
-  dispose?(): void;
+  /** Replaces in the model what the feature declares as personal. */
+  eraseDeclared?(erasure: Erasure): void;
+  onErased?(receipt: ErasureReceipt): void;
   /** Returns true for an error that `onError` is expected to get. */
   expectsError?(error: unknown): boolean;
 }
 
-export type Shared = 'argument' | 'result';
+/** A `result` can contain stored rows and events; a `copy` does not. */
+export type Shared = 'argument' | 'result' | 'copy';
+
+export interface Erasure {
+  readonly table: string;
+  readonly key: string;
+  readonly fields?: Row | undefined;
+}
 
 interface Action<A> {
   /** How often it is drawn, in relation to the others. Default: 1. */

@@ -1,3 +1,4 @@
+import { idle } from '../../support/background-work.js';
 import { TestRandom } from '../../support/test-random.js';
 import type { Crossings } from './crossings.js';
 import type { Feature } from './feature.js';
@@ -49,7 +50,7 @@ async function run(
   crossings: Crossings | undefined,
   next: (world: World, steps: readonly [string, Step][], done: number) => Call | undefined,
 ): Promise<Failure | undefined> {
-  const world = new World(setup.kind, setup.mode);
+  const world = new World(setup.kind, setup.mode, new Set(Object.keys(setup.features)));
   const calls: Call[] = [];
   const tookEffect = crossings?.begin(setup.kind, setup.mode);
   for (const one of all.filter(({ name }) => name in setup.features))
@@ -59,14 +60,18 @@ async function run(
     .filter(([, one]) => world.is(one.kinds));
   try {
     await world.open();
-    for (let call; (call = next(world, steps, calls.length)) !== undefined;) {
-      calls.push(call);
+    for (let done = 0, call; (call = next(world, steps, done)) !== undefined; done++) {
       const [name, args] = call;
-      await inTime(`the step "${name}"`, runStep(world, new Map(steps).get(name), args));
+      const step = new Map(steps).get(name);
+      // Shrinking has removed its feature.
+      if (step === undefined) continue;
+      calls.push(call);
+      await inTime(`the step "${name}"`, runStep(world, step, args));
     }
     await world.check();
     for (const part of world.parts) await part.finish?.();
     await world.dispose();
+    await inTime('work in the background', idle());
     return undefined;
   } catch (error) {
     await inTime('closing', world.dispose()).catch(() => undefined);
@@ -74,9 +79,7 @@ async function run(
   }
 }
 
-/** @param step undefined if shrinking has removed its feature */
-async function runStep(world: World, step: Step | undefined, args: unknown): Promise<void> {
-  if (step === undefined) return;
+async function runStep(world: World, step: Step, args: unknown): Promise<void> {
   if (step.overlaps !== true && world.transactions.arePending) await world.check();
   await step.run(args);
   if (step.leavesPending !== true) await world.check();

@@ -9,7 +9,8 @@ const SHRINK_MS = 60_000;
 export async function shrink(all: readonly Feature[], failure: Failure): Promise<Failure> {
   const end = performance.now() + SHRINK_MS;
   const usual = patience.ms;
-  patience.ms = 1000;
+  // A program that hangs would leave time for three attempts.
+  if (String(failure.error).includes(': does not ')) patience.ms = 1000;
   let best = failure;
   for (let hasShrunk = true; hasShrunk;) {
     hasShrunk = false;
@@ -30,10 +31,13 @@ export const subjectOf = ({ error }: Failure): string =>
 function smaller(program: Program): Program[] {
   const { features, steps } = program;
   const entries = Object.entries(features);
+  const withoutSteps = (count: number): Program[] =>
+    Array.from({ length: steps.length / count }, (_, i) => ({ ...program, steps: steps.toSpliced(i * count, count) }));
   return [
+    ...withoutSteps(8),
     // The first feature has the tables.
     ...entries.slice(1).map((one) => ({ ...program, features: Object.fromEntries(entries.filter((e) => e !== one)) })),
-    ...steps.map((_, i) => ({ ...program, steps: steps.toSpliced(i, 1) })).reverse(),
+    ...withoutSteps(1),
     ...steps.flatMap(([name, args], i) =>
       withShorterList(args).map((less) => ({ ...program, steps: steps.with(i, [name, less]) })),
     ),

@@ -52,7 +52,12 @@ export type Db = Readonly<Record<string, Reader>>;
 export interface Tools {
   emit(type: string, data: Row, options: { readonly stream?: string }): unknown;
   nextId(name: string): number;
-  stream(name: string): { readonly head: number; read(): Iterable<Event>; truncate(before: number): void };
+  stream(name: string): {
+    readonly head: number;
+    read(): Iterable<Event>;
+    truncate(before: number): void;
+    delete(): void;
+  };
 }
 
 export type Tx = Readonly<Record<string, Writer>> & Tools;

@@ -12,6 +12,7 @@ import { Model } from './model.js';
 import { attempt, until } from './outcome.js';
 import type { Part, Shared, TablePlan } from './part.js';
 import type { Store, Tables } from './store-types.js';
+import { Timers } from './timers.js';
 import { Transactions } from './transactions.js';
 
 export type Mode = 'development' | 'production';
@@ -26,6 +27,7 @@ export class World implements Site {
   readonly model = new Model(this.parts);
   readonly transactions: Transactions = new Transactions(this);
   readonly medium = new BlockMedium();
+  readonly timers = new Timers();
   time = START;
   deployment!: Deployment;
   /** The tables that the store was last opened with, or was given since. */
@@ -38,11 +40,15 @@ export class World implements Site {
   derivedFrom = 0;
   #dir: string | undefined;
   #isOpen = false;
+  /** Options of the stores that are being opened. */
+  readonly #passed: unknown[] = [];
   readonly #errors: unknown[] = [];
 
   constructor(
     readonly kind: KindName,
     readonly mode: Mode,
+    /** The names of those that are on. */
+    readonly features: ReadonlySet<string>,
   ) {}
 
   get stores(): readonly Store[] {
@@ -94,6 +100,7 @@ export class World implements Site {
     const options: Record<string, unknown> = { tables, mode, onError, clock: () => this.time, stateHash: true };
     for (const [name, value] of this.parts.flatMap((part) => Object.entries(part.options?.(tables) ?? {})))
       options[name] = Array.isArray(value) ? [options[name] ?? [], value].flat() : value;
+    this.#passed.push(options['keep'], options['history'], options['streamsAsState'], options['personalMeta']);
     return options;
   }
 
@@ -111,6 +118,7 @@ export class World implements Site {
   async open(snapshot?: Uint8Array): Promise<void> {
     this.deployment = await kinds[this.kind](this, snapshot);
     this.#isOpen = true;
+    this.share(this.#passed.splice(0), 'argument');
     await this.catchUp();
     this.transactions.watch();
     for (const part of this.parts) await part.onOpened?.();
@@ -180,7 +188,7 @@ export class World implements Site {
     try {
       await this.#close();
     } finally {
-      for (const part of this.parts) part.dispose?.();
+      this.timers.dispose();
       if (this.#dir !== undefined) rmSync(this.#dir, { recursive: true, force: true });
     }
   }

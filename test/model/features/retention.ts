@@ -1,0 +1,32 @@
+// The log retains everything, and memory next to nothing, so that the past is read from the log.
+import { feature } from '../harness/feature.js';
+import { IN_FILES, ON_A_LOG } from '../harness/kinds.js';
+import { expectTrue } from '../harness/match.js';
+import { statement } from '../harness/part.js';
+
+export const retention = feature({
+  name: 'history on disk',
+  kinds: ON_A_LOG,
+  settings: (random) => ({ keep: random.pick([1, 4]), snapshotEvery: random.pick([3, 10]) }),
+  start: (world, tookEffect, { keep, snapshotEvery }) => ({
+    options: () => ({ retain: 'all', keep: { batches: keep } }),
+    logOptions: () => ({ snapshotEvery: { batches: snapshotEvery } }),
+    statements: {
+      'read old events': statement({
+        kinds: IN_FILES,
+        isSyncOnly: true,
+        run(tx) {
+          if (world.model.keptFrom > 1) return undefined;
+          return Array.from(tx.stream('north').read(), ({ data }) => data['no']);
+        },
+      }),
+    },
+    check() {
+      for (const { floor, retainedFrom, head } of world.stores) {
+        const oldest = world.is(IN_FILES) ? floor : retainedFrom;
+        expectTrue('batches are deleted unasked', oldest <= world.model.keptFrom, { floor, retainedFrom });
+        if (head - oldest > keep) tookEffect();
+      }
+    },
+  }),
+});
