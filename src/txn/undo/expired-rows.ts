@@ -39,10 +39,19 @@ export function deletedByExpiry<A extends MissingRow>(parts: DeletionParts, miss
     const id = rowId(table.name, key);
     const batch = deletions?.get(id) ?? deletionOf(parts, table, key);
     if (batch === undefined) return false;
-    if (!expired.has(batch.offset)) expired.set(batch.offset, rowsDeletedByExpiry(engine, batch.changes, batch.at));
+    if (!expired.has(batch.offset)) expired.set(batch.offset, expiredInOrAfter(engine, batch));
     return expired.get(batch.offset)!.has(id);
   };
   return new Set(rows.filter(hasExpired));
+}
+
+/**
+ * Of the missing rows that a batch has changed last, the ids of those that have expired. Those that it has not deleted
+ * have expired in the open transaction, since its body has written nothing yet.
+ */
+function expiredInOrAfter(engine: Engine, { changes, at }: AnyBatch): ReadonlySet<string> {
+  const left = changes.filter(({ after }) => after !== undefined).map(({ table, key }) => rowId(table, tupleOf(key)));
+  return new Set([...rowsDeletedByExpiry(engine, changes, at), ...left]);
 }
 
 /** By the id of each row, the newest batch in memory that has changed it. */
@@ -74,7 +83,7 @@ function canExpireWithOthers(engine: Engine, name: string): boolean {
   return false;
 }
 
-/** The newest batch that has changed a missing row, which it has deleted. */
+/** The newest batch that has changed a missing row. */
 function deletionOf(parts: DeletionParts, table: TableState, key: Key): AnyBatch | undefined {
   const { retained, committer } = parts;
   const pending = [...committer.pendingBatches].findLast(({ changes }) => changes.some((one) => isOf(one, table, key)));

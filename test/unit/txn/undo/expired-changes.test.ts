@@ -64,6 +64,16 @@ describe('undo of a batch in which rows expired', () => {
   });
 });
 
+it('undo accepts a row that goes with an expired one in the batch of the undo itself', () => {
+  let now = 0;
+  const store = createStore({ tables, clock: () => now, expiry: 'transactions' });
+  store.transact((tx) => tx.locks.insert({ id: 'a', until: 10 }));
+  const { offset } = store.transact((tx) => tx.carts.insert({ id: 'c', lock: 'a', text: '' }));
+  now = 10;
+  store.undo(offset);
+  expect(store.read((db) => [db.locks.size, db.carts.size])).toEqual([0, 0]);
+});
+
 it.each([1, 40])('undo accepts %i rows that went with an expired one whose key was taken at once', (count) => {
   let now = 0;
   const store = createStore({ tables, clock: () => now, expiry: 'transactions' });
