@@ -167,8 +167,9 @@ export async function recoverStore(options: RecoverOptions): Promise<RecoveredSt
 
 /** Marks the projections of which the schema of the newest state shows that they are out of date. */
 function markChangedProjections(parts: StoreParts, written: StoreSchema | undefined, today: CurrentSchema): void {
-  if (written === undefined) return;
   const { settings, metadata, gaps, log } = parts;
+  // Before the first batch, there is nothing to rebuild.
+  if (written === undefined || log.head === 0) return;
   gaps.addMigrations({ written, today }, log.head);
   gaps.addRebuilds((name) => metadata.sequences.get(name));
   for (const [sequence, value] of knownChanges(settings.projections, metadata.sequences, { written, today }))

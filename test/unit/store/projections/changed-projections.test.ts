@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
+import { groupBy, sum } from '../../../../src/folds.js';
 import { createStore, openStore, projection, readSnapshot, table } from '../../../../src/index.js';
 import { fileLog } from '../../../../src/log-file.js';
 
@@ -169,4 +170,18 @@ describe('a log whose tables are all unknown', () => {
     const emptied = await open({ drop: ['orders'] });
     await emptied.close();
   });
+});
+
+it('a projection can be read after a migration of a log that has a snapshot and no batch', async () => {
+  const prices = table(t.strict({ id: t.string, cents: t.number }), { primaryKey: 'id' });
+  const projections = [groupBy({ name: 'sums', of: { prices }, by: 'id', measures: { cents: sum('cents') } })];
+  const options = { tables: { prices }, projections, log: fileLog({ dir }) };
+  const old = await openStore(options);
+  await old.restore(await old.snapshot().toBytes());
+  await old.close();
+
+  await using store = await openStore({ ...options, migrate: { prices: { 2: (row) => row } } });
+  expect(store.now().sums.size).toBe(0);
+  await store.transact((tx) => tx.prices.insert({ id: 'ink', cents: 5 }));
+  expect(store.now().sums.get('ink')?.cents).toBe(5);
 });
