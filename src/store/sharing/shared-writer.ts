@@ -113,8 +113,8 @@ export class SharedWriter implements StoreWriter {
     const { parts, writer } = this.#parts;
     const start = platform.elapsed();
     try {
-      if (this.#closed !== undefined) parts.streams.checkOpen();
-      const value = await this.#repeat(() => writer.transactOnce(body, options));
+      parts.streams.checkOpen();
+      const value = await this.#repeat(() => writer.transactPending(body, options));
       parts.writes.durations.record(platform.elapsed() - start);
       return value;
     } catch (error) {

@@ -100,12 +100,22 @@ export class DurableWriter implements StoreWriter {
     return this.#transact(body, options, false);
   }
 
-  #transact(body: AnyBody, options: AnyTransactOptions, isMeasured: boolean): Promise<unknown> {
+  /** One attempt of a transaction that was accepted earlier. It also runs while the store closes, which waits for it. */
+  transactPending(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
+    return this.#transact(body, options, false, this.#queue);
+  }
+
+  #transact(
+    body: AnyBody,
+    options: AnyTransactOptions,
+    isMeasured: boolean,
+    guard: { checkWritable(): void } = this,
+  ): Promise<unknown> {
     const { transactions } = this.#parts;
     // A fold must not read the clock, not even by a transaction that is refused because it is in one.
     const start = isMeasured && !transactions.isRunning ? platform.elapsed() : undefined;
     try {
-      this.checkWritable();
+      guard.checkWritable();
       return this.#settle(transactions.run(body, options) as Outcome, undefined, isMeasured, start);
     } catch (error) {
       return this.#settle(undefined, { error }, isMeasured, start);
