@@ -1,8 +1,10 @@
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
+import type { Row } from '../../codecs/definitions/index-definition.js';
 import { json } from '../../codecs/json/json-codec.js';
 import { shapeToJson } from '../../codecs/shapes/shape-json.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
+import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import type { HaltCommand } from '../../txn/stream-state/local-stream.js';
 
@@ -33,19 +35,30 @@ export function withSortedMaps<D extends { readonly shape: Shape } & Record<'nor
     [...definitions].map(([name, definition]) => {
       const { shape, normalize, validate } = definition;
       if (!/"kind":"(map|plain)"/.test(shapeToJson(shape))) return [name, definition];
-      const { write, read } = json.coder(shape, 'memoir.sorted');
-      const sorting =
-        (copy: Normalize): Normalize =>
-        (value, limits, base) => {
-          const to = new ByteWriter();
-          write(copy(value, limits, base), to);
-          return read(new ByteReader(to.since(0)));
-        };
-      const sorted = sorting(normalize);
+      const sorted = sortingMaps(normalize, shape);
       return [
         name,
-        { ...definition, normalize: sorted, validate: validate === normalize ? sorted : sorting(validate) },
+        { ...definition, normalize: sorted, validate: validate === normalize ? sorted : sortingMaps(validate, shape) },
       ];
     }),
   );
+}
+
+function sortingMaps(normalize: Normalize, shape: Shape): Normalize {
+  const { write, read } = json.coder(shape, 'memoir.sorted');
+  return (value, limits, base) => {
+    const row = normalize(value, limits, base) as Row;
+    // Encoding and decoding would double the time of a write.
+    if (shape.kind === 'record' && Object.values(row).every(hasSortedNames)) return row;
+    const to = new ByteWriter();
+    write(row, to);
+    return read(new ByteReader(to.since(0)));
+  };
+}
+
+/** True if the names of all objects in a value are in ascending order. */
+function hasSortedNames(value: unknown): boolean {
+  if (Array.isArray(value)) return value.every(hasSortedNames);
+  if (!isPlainObject(value)) return true;
+  return Object.keys(value).every((name, i, names) => (i === 0 || names[i - 1]! < name) && hasSortedNames(value[name]));
 }

@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
+import { ByteWriter } from '../../../src/codecs/bytes/byte-writer.js';
 import { commandOn, createFsm } from '../../../src/fsm.js';
 import { table, type ReadableStore } from '../../../src/index.js';
 import { payingMachine, propose, restoredFrom, snapshotOf, tables } from '../../support/paying-machine.js';
@@ -121,6 +122,20 @@ describe('what else is local to a node', () => {
     const [first, ...others] = propose([leader, follower, await restoredFrom(leader, create())], name, {});
     expect(first!.status).toBe('accepted');
     expect(others).toEqual([first, first]);
+  });
+
+  it('sorts maps at any depth, and encodes a row for that only if one is out of order', () => {
+    const update = command(t.strict({}), (tx) => {
+      tx.docs.insert({ id: 'x', tags: { b: 1, a: 1 }, extra: {} });
+      const encoded = vi.spyOn(ByteWriter.prototype, 'since');
+      tx.docs.update('x', { extra: { list: [] } });
+      const calls = encoded.mock.calls.length;
+      encoded.mockRestore();
+      const { tags, extra } = tx.docs.update('x', { extra: { list: [{ z: 1, y: 1 }] } });
+      return [calls, JSON.stringify([tags, extra])];
+    });
+    const fsm = create({ commands: { update }, mode: 'production' });
+    expect(propose([fsm], 'update', {})).toMatchObject([{ value: [0, '[{"a":1,"b":1},{"list":[{"y":1,"z":1}]}]'] }]);
   });
 
   it('halts a node that runs out of memory', () => {
