@@ -169,7 +169,8 @@ export function streamOpener(log: RetainedLog, committer: Committer, erasures: E
   return (name, head, own) => {
     const pending = erasures.isRunning ? scrubbedEvents(name, committer, erasures) : committer.pendingEvents.of(name);
     // A stream reads up to its head, so it need not copy a list that may grow.
-    const tail = pending.length === 0 ? own : own.length === 0 ? pending : [...pending, ...own];
+    const { length } = pending;
+    const tail = { at: (index: number) => (index < length ? pending[index] : own[index - length]) };
     return new LoggedStream({ log, name, head, tail, scrubbed: erasures.scrubbed });
   };
 }

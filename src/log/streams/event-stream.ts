@@ -63,7 +63,7 @@ export interface StreamSource {
   readonly name: string;
   readonly head: number;
   /** The newest events, which are not in the log yet, in order. */
-  readonly tail: readonly AnyStreamEvent[];
+  readonly tail: Pick<readonly AnyStreamEvent[], 'at'>;
   /** Removes values from a batch that are erased, but that the log may still have. */
   readonly scrubbed?: (batch: AnyBatch) => AnyBatch;
 }
@@ -85,7 +85,7 @@ export class LoggedStream {
   readonly name: string;
   readonly head: number;
   readonly #log: RetainedLog;
-  readonly #tail: readonly AnyStreamEvent[];
+  readonly #tail: StreamSource['tail'];
   readonly #lineage: string;
   readonly #scrubbed: (batch: AnyBatch) => AnyBatch;
   /** The events whose batches are not in memory, if the log has an index. */
@@ -118,7 +118,7 @@ export class LoggedStream {
 
   /** `head + 1` if no event is. */
   get #firstInMemory(): number {
-    const first = this.#log.memory.streams.atOrAfter(this.name, 1)?.position ?? this.#tail[0]?.position;
+    const first = this.#log.memory.streams.atOrAfter(this.name, 1)?.position ?? this.#tail.at(0)?.position;
     return Math.min(first ?? Infinity, this.head + 1);
   }
 
@@ -189,13 +189,13 @@ export class LoggedStream {
     const archived = position < inMemory ? this.#archived() : undefined;
     const old = reverse ? archived?.atOrBefore(position) : archived?.atOrAfter(position, inMemory - 1);
     if (old !== undefined) return old;
-    const first = this.#tail[0]?.position ?? this.head + 1;
+    const first = this.#tail.at(0)?.position ?? this.head + 1;
     if (position < first) {
       const { streams } = this.#log.memory;
       const logged = reverse ? streams.atOrBefore(this.name, position) : streams.atOrAfter(this.name, position);
       if (reverse || (logged !== undefined && logged.position < first)) return logged;
     }
-    const event = this.#tail[Math.max(0, position - first)];
+    const event = this.#tail.at(Math.max(0, position - first));
     return event === undefined ? undefined : { position: event.position, event };
   }
 }

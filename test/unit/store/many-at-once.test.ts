@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore, openStore, table } from '../../../src/index.js';
 import { Streams } from '../../../src/log/streams/streams.js';
@@ -10,6 +10,7 @@ import { ReadRanges } from '../../../src/projections/queries/live/read-ranges.js
 import { TableState } from '../../../src/projections/tables/table-state.js';
 import { OwnTable } from '../../../src/txn/async/own-writes.js';
 import { CommitQueue } from '../../../src/txn/commit/commit-queue.js';
+import { PendingEvents } from '../../../src/txn/commit/pending-events.js';
 import { callsOf, expectLinear } from '../../support/growth.js';
 import { MemoryMedium } from '../../support/memory-byte-log.js';
 
@@ -90,6 +91,24 @@ describe('the cost of many transactions that wait for the log', () => {
     const lists = await callsOf(CommitQueue.prototype, 'pendingBatches', async () => (results = await atOnce(9, read)));
     expect(results.at(-1)).toMatchObject({ result: [ids(2).map((i) => 2 + 3 * i), [2, 5, 8]] });
     expect(lists).toBe(0);
+  });
+
+  it('does not copy the pending events of a stream when it is opened', async () => {
+    await using store = await openDurable();
+    const emit = (id: number) =>
+      store.transact((tx) => {
+        tx.emit('Noted', { id }, { stream: 's' });
+        return [...tx.stream('s').read({ reverse: true, limit: 2 })].map(({ data }) => data.id);
+      });
+    const { of } = PendingEvents.prototype;
+    let reads = 0;
+    const counting = { get: (list: object, name: PropertyKey) => (reads++, Reflect.get(list, name)) };
+    const spy = vi.spyOn(PendingEvents.prototype, 'of').mockImplementation(function (this: PendingEvents, stream) {
+      return new Proxy<ReturnType<typeof of>>(of.call(this, stream), counting);
+    });
+    onTestFinished(() => spy.mockRestore());
+    expect((await atOnce(600, emit)).at(-1)).toMatchObject({ result: [599, 598] });
+    expect(reads).toBeLessThan(600 * 30);
   });
 
   it('is linear if a consumer blocks them', () =>
