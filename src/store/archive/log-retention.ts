@@ -151,12 +151,14 @@ async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 }
 
 /** Tells a store with event streams that are not state, once, that its log has a limit that it has not chosen. */
-function warnOfStreams({ engine, metadata, feed, settings }: StoreParts): void {
+function warnOfStreams({ engine, metadata, feed, settings, erasures }: StoreParts): void {
   const message =
     `this log retains only the last ${DEFAULT_KEEP.batches} batches, so older events are deleted, and \`decideOn\` ` +
     "then fails for their streams. Pass `retain: 'all'`, use `streamsAsState`, or confirm the limit with " +
     '`retain: { batches }`';
   const warn = (): void => {
+    // An erasure removes a stream from the table before it removes its position.
+    if (erasures.isRunning) return;
     if (metadata.streams.size <= (engine.tables.get(STREAMS_TABLE)?.rowCountAt(Infinity) ?? 0)) return;
     leave();
     settings.onError(new MemoirError('OptionInvalid', message, { reason: 'StreamsNotRetained', path: 'retain' }));

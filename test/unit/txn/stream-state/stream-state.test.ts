@@ -255,6 +255,16 @@ describe('with a log', () => {
     expect(errors).toMatchObject([{ reason: 'StreamsNotRetained' }]);
   });
 
+  it('is no reason for that warning while a stream is erased with its name', async () => {
+    const errors: unknown[] = [];
+    const log = sharedLog(() => Promise.resolve(new BlockMedium().openErasable()), { name: 'test' });
+    await using store = await openStore({ ...on, log, onError: (error) => errors.push(error) });
+    await pay(store, 'ada', 1);
+    await store.erase({ table: 'accounts', key: 'ada' }, { texts: ['ada'] });
+    await pay(store, 'bob', 1);
+    expect([store.stream('ada').head, errors]).toEqual([0, []]);
+  });
+
   it('comes back with a restore, which ends streams that were opened before', async () => {
     const store = filled();
     const bytes = await store.snapshot().toBytes();
