@@ -53,7 +53,7 @@ export async function eraseRow(
         attempts++;
       } catch (error) {
         const names = projections.failedBy(error);
-        if (names.length === 0) throw error;
+        if (names.length === 0) throw isTooLarge(error) ? tooLargeError(request, error) : error;
         for (const name of names) failed.add(name);
       } finally {
         history.close();
@@ -153,4 +153,19 @@ function receiptOf({ parts, projections }: ErasureAttempt, { findings }: Scrubbe
 function conflictError({ table, key }: ErasureRequest): MemoirError {
   const message = `${table.name} ${show(key)} was changed whenever it was about to be erased: try again later`;
   return new MemoirError('Conflict', message, { table: table.name, key: table.toPrimaryKey(key) });
+}
+
+function isTooLarge(error: unknown): error is MemoirError {
+  return error instanceof MemoirError && error.code === 'BatchTooLarge' && error.reason === undefined;
+}
+
+/** An erasure cannot be split, as the error of a transaction advises. */
+function tooLargeError({ table, key }: ErasureRequest, cause: MemoirError): MemoirError {
+  const { limit, actual } = cause;
+  const message =
+    `erasing ${table.name} ${show(key)} changes more of the present state than the log, batchChangesMax or ` +
+    'batchBytesMax allows in one batch. First, in several transactions, delete the rows that go with it, and truncate ' +
+    'the streams that are state and have its events';
+  const sizes = limit === undefined || actual === undefined ? {} : { limit, actual };
+  return new MemoirError('BatchTooLarge', message, { table: table.name, cause, ...sizes });
 }

@@ -11,6 +11,7 @@ import type { Feed } from '../../log/memory/feed.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
 import type { Retention } from '../../projections/history/retention.js';
 import type { StoreMetadata } from '../metadata/store-metadata.js';
+import { withoutOldValues } from '../metadata/erases.js';
 import { generateId } from '../metadata/generated-id.js';
 import {
   abortedError,
@@ -134,7 +135,7 @@ export class CommitQueue implements Committer {
 
   prepare(batch: AnyBatch): void {
     const written = this.#parts.written();
-    const body = encodeBatch(batch, written, this.#parts.durableLog.caps.bodyBytesMax);
+    const body = encodeBatch(withoutOldValues(batch), written, this.#parts.durableLog.caps.bodyBytesMax);
     this.#prepared = { body, written, isAppended: this.#appendSync(batch, body, written) };
   }
 

@@ -1,4 +1,4 @@
-import type { AnyBatch } from '../../log/batch.js';
+import { createBatch, type AnyBatch } from '../../log/batch.js';
 import type { BatchSource } from './find-batch.js';
 import { ERASURE_SEQUENCE } from './reserved-sequences.js';
 
@@ -23,6 +23,14 @@ export function erasesOf({
   meta,
 }: Pick<AnyBatch, 'offset' | 'sequences' | 'meta'>): Erases | undefined {
   return sequences?.[ERASURE_SEQUENCE] === offset ? (meta['erases'] as Erases) : undefined;
+}
+
+/** A batch as it is given to a log. What replicas have to erase can be far larger than an entry may be. */
+export function withoutOldValues(batch: AnyBatch): AnyBatch {
+  const erases = erasesOf(batch);
+  if (erases === undefined) return batch;
+  const { old: _, ...stored } = erases;
+  return createBatch({ ...batch, meta: { ...batch.meta, erases: stored } });
 }
 
 /** The batches of a store, and its metadata including the batches that are not in the log yet. */

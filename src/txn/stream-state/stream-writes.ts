@@ -8,8 +8,8 @@ import type { AnyChange } from '../../log/batch.js';
 import type { OpenTransaction } from '../transaction.js';
 import { rowsOf, streamRow, STREAMS_TABLE, type EventRow, type StreamRow } from './stream-tables.js';
 
-// These writes are not statements: an event has been counted against the limits when it was emitted, and a stream of
-// any length can be deleted.
+// These writes are not statements: an event has been counted against the limits when it was emitted, and only the
+// size of a log's entries limits a truncation.
 
 /** Events from before a stream became state: all that it has from one position to another. */
 export interface OlderEvents {

@@ -72,3 +72,28 @@ it('erases from memory, too, if the answer comes after the caller has stopped wa
   expect(() => store.batch(1)).toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
   await store.close();
 });
+
+const erasableLog = (medium: BlockMedium) => sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'test' });
+
+it('erases a row whose old texts together are larger than a block', async () => {
+  const medium = new BlockMedium();
+  await using store = await openStore({ tables, log: erasableLog(medium) });
+  for (let version = 0; version < 6; version++)
+    await store.transact((tx) => tx.people.put({ id: 'ada-id', email: `ada@${version} `.repeat(10_000) }));
+  expect((await store.erase(ROW)).offset).toBe(7);
+  expect(contentOf(medium).includes('ada')).toBe(false);
+});
+
+it('says what to do if an erasure changes more than fits into a block', async () => {
+  const medium = new BlockMedium();
+  const events = { Wrote: t.strict({ text: t.string }) };
+  await using store = await openStore({ tables, events, streamsAsState: true, log: erasableLog(medium) });
+  await store.transact((tx) => tx.people.insert({ id: 'ada-id', email: 'ada@example.org' }));
+  const text = `ada@example.org ${'.'.repeat(200_000)}`;
+  for (let i = 0; i < 3; i++) await store.transact((tx) => tx.emit('Wrote', { text }, { stream: 'mail' }));
+  const message = expect.stringContaining('truncate the streams');
+  await expect(store.erase(ROW)).rejects.toMatchObject({ code: 'BatchTooLarge', message });
+  await store.transact((tx) => tx.stream('mail').truncate(3));
+  await store.erase(ROW);
+  expect(contentOf(medium).includes('ada@')).toBe(false);
+});
