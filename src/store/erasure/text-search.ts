@@ -1,3 +1,5 @@
+import { bisect } from '../../platform/bisect.js';
+
 export interface Match {
   readonly at: number;
   readonly found: string;
@@ -39,31 +41,49 @@ export function finderByPattern(texts: readonly string[]): FindTexts {
     anywhere.test(text) ? Array.from(text.matchAll(compiled), (one) => ({ at: one.index, found: one[0] })) : NO_MATCHES;
 }
 
-/** Finds texts by their first words, in a time that does not depend on their number. */
+/** Finds texts by their first words, in a time that grows with the logarithm of their number. */
 export function finderByWord(texts: readonly string[]): FindTexts {
-  const byWord = new Map<string, { readonly found: string; readonly wordAt: number }[]>();
-  for (const found of longestFirst(texts)) {
+  /** By first word and its position, the texts in ascending order. */
+  const byWord = new Map<string, Map<number, string[]>>();
+  for (const found of texts.toSorted()) {
     const [word] = wordsIn(found);
     if (word === undefined) continue;
-    const known = byWord.get(word[0]);
-    if (known === undefined) byWord.set(word[0], [{ found, wordAt: word.index }]);
-    else known.push({ found, wordAt: word.index });
+    const groups = byWord.get(word[0]) ?? new Map<number, string[]>();
+    const group = groups.get(word.index) ?? [];
+    group.push(found);
+    byWord.set(word[0], groups.set(word.index, group));
   }
   return (text) => {
     const matches: Match[] = [];
     let end = 0;
     for (const word of wordsIn(text)) {
-      const match = byWord.get(word[0])?.find(({ found, wordAt }) => {
+      let match: Match | undefined;
+      for (const [wordAt, group] of byWord.get(word[0]) ?? []) {
         const at = word.index - wordAt;
-        return at >= end && text.startsWith(found, at) && isWhole(text, at, found.length);
-      });
+        const found = at < end ? '' : longestAt(text, at, group);
+        if (found.length > (match?.found.length ?? 0)) match = { at, found };
+      }
       if (match === undefined) continue;
-      const at = word.index - match.wordAt;
-      matches.push({ at, found: match.found });
-      end = at + match.found.length;
+      matches.push(match);
+      end = match.at + match.found.length;
     }
     return matches;
   };
+}
+
+/** The longest of the sorted texts that is whole at a position; the empty text if there is none. */
+function longestAt(text: string, at: number, sorted: readonly string[]): string {
+  const lastUpTo = (bound: string): string | undefined =>
+    sorted[bisect(0, sorted.length, (i) => sorted[i]! > bound) - 1];
+  let rest = text.slice(at);
+  for (let found = lastUpTo(rest); found !== undefined; found = lastUpTo(rest)) {
+    let common = 0;
+    while (common < found.length && found[common] === rest[common]) common++;
+    if (common === found.length && isWhole(text, at, common)) return found;
+    // Each other text that `rest` begins with is also a beginning of this one.
+    rest = rest.slice(0, Math.min(common, found.length - 1));
+  }
+  return '';
 }
 
 /** True if a part of a text neither begins nor ends within a word. */

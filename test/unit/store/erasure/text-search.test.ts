@@ -64,6 +64,17 @@ it('many texts are replaced in a time that does not depend on their number', () 
   expect(replace('text-7919x')).toBe('gone');
 });
 
+it('finds the longest of many texts with the same first word, without trying each', () => {
+  const many = Array.from({ length: 50_000 }, (_, i) => `order ${i} shipped`);
+  const find = finderByWord([...many, 'order', 'order 1', '(order)']);
+  const foundIn = (text: string) => find(text).map(({ found }) => found);
+  expect(foundIn('order 1 shippedx, order 12x, (order)')).toEqual(['order 1', 'order', '(order)']);
+  const { user } = process.cpuUsage();
+  const some = many.slice(0, 5000);
+  expect(some.flatMap(foundIn)).toEqual(some);
+  expect(process.cpuUsage().user - user).toBeLessThan(2e6);
+});
+
 describe('a text replacer', () => {
   const replacer = replacerOf(texts);
 
