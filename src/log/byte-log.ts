@@ -87,6 +87,8 @@ export interface ReadableLog {
 export interface FollowedLog extends ReadableLog {
   /** A number that grows with each erasure of values from the log; 0 or undefined if there has been none. */
   readonly erasure?: number;
+  /** True if a read has failed because of an erasure, and `follow` is going to throw for it. */
+  readonly isBehindErasure?: boolean;
   /** Checks for new entries. @throws (rejects) `LineageChanged`, `Damaged` */
   look(): Promise<void>;
   /**

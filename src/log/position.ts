@@ -56,6 +56,10 @@ export function compactedError(log: Bounds, requested: number, floor = log.floor
   return new MemoirError('OffsetCompacted', message, { requested, floor, head });
 }
 
+export function isCompacted(error: unknown): boolean {
+  return error instanceof MemoirError && error.code === 'OffsetCompacted';
+}
+
 export function inFutureError({ floor, head }: Bounds, requested: number): MemoirError {
   const message = `batch ${requested} does not exist yet; the newest is ${head}`;
   return new MemoirError('OffsetInFuture', message, { requested, floor, head });

@@ -161,6 +161,7 @@ export class WritableStore extends ReadableStore {
       ...{ ...transactionParts, transactions, log, feed },
       pinnedBytesMax: settings.pinnedBytesMax,
       checkWritable: () => writer.checkWritable(),
+      readPast: (work) => new SlicedRead(this.#parts, undefined).run(work),
       checkSequences: () => writer.checkSequences?.(),
       transact: (body, options) => writer.transactOnce(body, options),
     });

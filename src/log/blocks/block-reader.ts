@@ -2,6 +2,7 @@ import { onAbort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { Entry, ReadableLog, WrittenSchema } from '../byte-log.js';
+import { isCompacted } from '../position.js';
 import { follows, isLost, lostBlockError, readBlock, rewoundError } from './block-chain.js';
 import type { BlockStore } from './block-store.js';
 import { decodeBlock, firstOffset, type Block } from './block.js';
@@ -22,6 +23,8 @@ export class BlockReader implements ReadableLog {
   newest: Block | undefined;
   /** The number of erasures that are reflected in what was read. It can be ahead of that of `newest`. */
   erasure = 0;
+  /** The highest number of erasures in any block that was read. */
+  #erasureMet = 0;
   /** The oldest block that can be read. */
   #firstIndex = 1;
   #floor = 1;
@@ -51,6 +54,11 @@ export class BlockReader implements ReadableLog {
     return this.#outdated !== undefined;
   }
 
+  /** Whether a read has failed because of an erasure that following the log has yet to reach. */
+  get isBehindErasure(): boolean {
+    return this.#erasureMet > this.erasure;
+  }
+
   /** Makes `blocks` throw an error, until this reader is moved. */
   markOutdated(reason: MemoirError): void {
     this.#outdated ??= reason;
@@ -60,7 +68,7 @@ export class BlockReader implements ReadableLog {
   /** Continues from another block, which need not follow `newest`. */
   moveTo(block: Block | undefined): void {
     this.newest = block;
-    this.erasure = block?.erasure ?? 0;
+    this.erasure = this.#erasureMet = block?.erasure ?? 0;
     this.#outdated = undefined;
     // The database may have lost them, too.
     this.#schemas.clear();
@@ -88,6 +96,7 @@ export class BlockReader implements ReadableLog {
 
   /** @throws `LineageChanged` if a block was written by an erasure that has changed what was read before */
   checkNotErased({ erasure = 0 }: Block): void {
+    this.#erasureMet = Math.max(this.#erasureMet, erasure);
     if (erasure > this.erasure)
       throw new MemoirError('LineageChanged', 'values were erased from the log: read it again');
   }
@@ -103,9 +112,10 @@ export class BlockReader implements ReadableLog {
   async findFloor(): Promise<void> {
     while (this.newest !== undefined) {
       const { first } = await this.#store.range();
-      this.#firstIndex = Math.max(first, this.newest.start);
+      const index = Math.max(first, this.newest.start);
       try {
-        this.#floor = firstOffset(await readBlock(this.#store, this.#firstIndex));
+        this.#floor = firstOffset(await readBlock(this.#store, index));
+        this.#firstIndex = index;
         return;
       } catch (error) {
         // It was removed in the meantime.
@@ -115,23 +125,35 @@ export class BlockReader implements ReadableLog {
   }
 
   async *read(from: number, to = this.head): AsyncGenerator<Entry, void, undefined> {
-    const { newest, head, floor } = this;
+    const { newest, head } = this;
     if (from > head + 1)
       throw new MemoirError('OffsetInFuture', `offset ${from} is after the newest entry, ${head}`, {
         requested: from,
         head,
       });
-    if (from < floor) throw this.#compacted(from);
     const last = Math.min(to, head);
-    if (from > last) return;
-    await this.#checkKept(newest!);
+    if (from <= last && from >= this.#floor) await this.#checkKept(newest!);
+    if (from < this.#floor) throw this.#compacted(from);
+    if (from <= last) yield* this.#readEntries(from, last, newest!);
+  }
+
+  async *#readEntries(from: number, to: number, newest: Block): AsyncGenerator<Entry, void, undefined> {
+    const first = this.#firstIndex;
+    // The oldest block is a later one, although its offsets are not.
+    if (first > newest.index) throw new MemoirError('LineageChanged', 'another process has restored the log');
+    let next = from;
     try {
       for await (const block of this.readBlocks(await this.#indexOf(from), newest)) {
-        yield* await this.entries(block, from, last);
-        if (block.head >= last) return;
+        yield* await this.entries(block, from, to);
+        if (block.head >= to) return;
+        next = block.head + 1;
       }
     } catch (error) {
-      throw isCompacted(error) ? this.#compacted(from) : error;
+      if (!isCompacted(error)) throw error;
+      // Another process has removed blocks, but perhaps only some that the search has looked at.
+      await this.findFloor();
+      if (this.#firstIndex === first) throw this.#compacted(next);
+      yield* this.read(next, to);
     }
   }
 
@@ -255,8 +277,4 @@ export class BlockReader implements ReadableLog {
 
 function schemaName(fingerprint: string): string {
   return `schemas/${fingerprint}`;
-}
-
-function isCompacted(error: unknown): boolean {
-  return error instanceof MemoirError && error.code === 'OffsetCompacted';
 }

@@ -80,3 +80,11 @@ export function keyId(table: string, key: unknown): string {
 export function rowId(table: string, key: unknown): string {
   return `${table.length} ${table}${keyId(table, key)}`;
 }
+
+/** Tells work that is under way of an erasure whose values this process does not know. */
+export const FOREIGN_ERASURE: StoreErasure = {
+  batch: (batch) => batch,
+  meta: (meta) => meta,
+  text: () => 'erased',
+  plans: () => [],
+};

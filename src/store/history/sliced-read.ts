@@ -1,4 +1,4 @@
-import { lineageChangedError } from '../../log/position.js';
+import { isCompacted, lineageChangedError } from '../../log/position.js';
 import type { Abort } from '../../platform/abort.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { slicedPacer, type Pacer } from '../../platform/pacer.js';
@@ -27,7 +27,8 @@ export class SlicedRead {
   }
 
   /**
-   * Runs work to its end. It begins again after an erasure, so that its result has no erased values.
+   * Runs work to its end. It begins again after an erasure, so that its result has no erased values, and if it finds
+   * that the log has removed batches that it was going to read.
    *
    * @throws (rejects) `WaitAborted`; `LineageChanged` if the store is restored to other content
    */
@@ -36,6 +37,7 @@ export class SlicedRead {
     for (;;) {
       this.#check();
       const { version } = retained;
+      const floor = retained.archive?.floor;
       try {
         return await runSteps(work(this.pacer), () => {
           this.#check();
@@ -45,7 +47,8 @@ export class SlicedRead {
         // An erasure or a restore changes the log before the store knows of it.
         if (error instanceof MemoirError && error.code !== 'WaitAborted')
           await this.#parts.streams.stored?.whenStable?.();
-        if (retained.version === version) throw error;
+        const isOvertaken = isCompacted(error) && retained.archive?.floor !== floor;
+        if (retained.version === version && !isOvertaken) throw error;
       }
     }
   }

@@ -7,6 +7,7 @@ import { sliceMsOf } from '../../projections/snapshots/snapshot.js';
 import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../../projections/snapshots/verified-snapshot.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { platform } from '../../platform/platform.js';
+import { FOREIGN_ERASURE } from '../erasure/erasure-plan.js';
 import type { StoreParts } from '../store-parts.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../upgrades/pending-upgrades.js';
 import { rebuildOutdated } from '../../txn/projection-build/offline-build.js';
@@ -193,10 +194,11 @@ export function replaceState(parts: StoreParts, state: ReplacementState, lineage
 }
 
 /**
- * Replaces the state of a store by the same one without some values, and its batches by `history`, which ends at the
- * present head. Streams go on.
+ * Replaces the state of a store by the same one without the values that another process has erased, and its batches by
+ * `history`, which ends at the present head. Streams go on.
  */
 export function replaceHistory(parts: StoreParts, state: ReplacementState, history: readonly AnyBatch[]): void {
+  const end = parts.erasures.begin(FOREIGN_ERASURE);
   replaceContent(parts, state, () => {
     const { log, retention, engine } = parts;
     const before = state.head - history.length;
@@ -208,6 +210,7 @@ export function replaceHistory(parts: StoreParts, state: ReplacementState, histo
     }
     retention.startAt(state.head);
   });
+  end(true);
 }
 
 function replaceContent(parts: StoreParts, state: ReplacementState, replaceLog: () => void): void {

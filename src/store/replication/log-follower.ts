@@ -78,6 +78,9 @@ export class LogFollower {
   readonly #open: OpenLog;
   #source: FollowedLog;
   #isClosing = false;
+  /** Ends when the log cannot be continued, and the state has been read again. */
+  #round: Promise<void> = Promise.resolve();
+  #isReadingAgain = false;
   readonly #following: Promise<void>;
   #closed: Promise<void> | undefined;
 
@@ -89,6 +92,10 @@ export class LogFollower {
     this.#source = source;
     this.#open = open;
     this.#following = this.#follow();
+    archive.whenStable = async () => {
+      // `#follow` reports the error.
+      if (this.#isReadingAgain || this.#source.isBehindErasure === true) await Promise.allSettled([this.#round]);
+    };
   }
 
   async close(): Promise<void> {
@@ -117,22 +124,27 @@ export class LogFollower {
    */
   async #follow(): Promise<void> {
     try {
-      for (let rereadAt = -1; !this.#isOver();) {
-        try {
-          await this.#applyAll();
-        } catch (error) {
-          // Damage right after the log was read again is real: reading it once more would not help.
-          const isStuck = rereadAt === this.parts.log.head && (error as MemoirError).code === 'Damaged';
-          if (isStuck || !hasMoved(error)) throw error;
-          await this.#readAgain(error as MemoirError);
-          rereadAt = this.parts.log.head;
-        }
-      }
+      for (let rereadAt = -1; !this.#isOver(); rereadAt = this.parts.log.head)
+        await (this.#round = this.#followUntilMoved(rereadAt));
     } catch (error) {
       if (this.#isOver()) return;
       this.parts.settings.onError(error);
       this.#end();
       await this.#source.close().catch((failure: unknown) => this.parts.settings.onError(failure));
+    }
+  }
+
+  /** @param rereadAt the head when the log was last read again */
+  async #followUntilMoved(rereadAt: number): Promise<void> {
+    try {
+      await this.#applyAll();
+    } catch (error) {
+      // Damage right after the log was read again is real: reading it once more would not help.
+      const isStuck = rereadAt === this.parts.log.head && (error as MemoirError).code === 'Damaged';
+      if (isStuck || !hasMoved(error)) throw error;
+      this.#isReadingAgain = true;
+      await this.#readAgain(error as MemoirError);
+      this.#isReadingAgain = false;
     }
   }
 

@@ -13,7 +13,7 @@ import { ignoreRejection } from '../../platform/promises.js';
 import { settlesWithin } from '../../platform/settles-within.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import { MemoryCommitter } from '../../txn/commit/committer.js';
-import type { StoreErasure } from '../erasure/erasure-plan.js';
+import { FOREIGN_ERASURE } from '../erasure/erasure-plan.js';
 import { entryDecoder } from '../recovery/read-log.js';
 import { logReadOptions } from '../recovery/recover-store.js';
 import { replaceHistory, replaceState } from '../recovery/restore.js';
@@ -28,14 +28,6 @@ const RETRY_MS = 100;
 
 /** Blocks that are applied in one step with a state that was read again after an erasure. */
 const BLOCKS_AHEAD = 1000;
-
-/** Tells work that is under way of an erasure whose values this process does not know. */
-const FOREIGN_ERASURE: StoreErasure = {
-  batch: (batch) => batch,
-  meta: (meta) => meta,
-  text: () => 'erased',
-  plans: () => [],
-};
 
 /** True for errors about entries and snapshots that were removed or replaced, perhaps while they were read. */
 export function isOutdatedRead(error: unknown): boolean {
@@ -84,6 +76,11 @@ export class BlockReceiver {
     while (this.#parts.queue.isSuspended && !this.#isOver()) await this.nextAdvance();
   }
 
+  /** Resolves when an erasure that a read has met in the log is applied. */
+  async whenErased(): Promise<void> {
+    while (this.#parts.log.isBehindErasure && !this.#isOver()) await this.nextAdvance();
+  }
+
   /** Runs until the store is closed or the log cannot be read any more, which is reported. */
   async run(): Promise<void> {
     let isOutdated = false;
@@ -118,7 +115,7 @@ export class BlockReceiver {
   #fail(error: unknown): void {
     if (this.#isOver()) return;
     const { parts, queue, election } = this.#parts;
-    this.#ends.abort();
+    this.stop();
     // Without heartbeats, another process takes over.
     void election.close();
     queue.takeBack(() => new MemoirError('LogRefused', 'the log cannot be read any more', { cause: error }));
@@ -259,9 +256,7 @@ export class BlockReceiver {
     for await (const block of latest.readBlocks(log.newest!.index + 1))
       if (next.push([block, await latest.entries(block)]) === BLOCKS_AHEAD) break;
     queue.takeBack(() => new LogMoved(latest.newest!.index));
-    const end = parts.erasures.begin(FOREIGN_ERASURE);
     replaceHistory(parts, same.state, same.history);
-    end(true);
     log.erasure = latest.erasure;
     this.reloads++;
     for (const [block, entries] of next) if (block.index > log.newest!.index) this.#apply(block, entries);

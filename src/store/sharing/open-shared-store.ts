@@ -75,6 +75,7 @@ export async function openSharedStore(
     const prepare = async (): Promise<void> => shared.prepare();
     const election = new WriterElection({ log, plan, prepare, onError });
     const shared = new SharedWriter({ parts, queue, writer, log, election, turns, schedule });
+    archive.whenStable = () => shared.whenStable();
     shared.start();
     await election.start();
     if (isOutdated) await waitForUpgrades(shared, election, plan);

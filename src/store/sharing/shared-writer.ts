@@ -53,6 +53,12 @@ export class SharedWriter implements StoreWriter {
     };
   }
 
+  /** Resolves when no restore or erasure is under way that can have made a read of the log fail. */
+  async whenStable(): Promise<void> {
+    await this.#parts.writer.whenStable();
+    await this.#receiver.whenErased();
+  }
+
   start(): void {
     this.#following = this.#receiver.run();
   }

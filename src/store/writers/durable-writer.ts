@@ -63,7 +63,7 @@ export class DurableWriter implements StoreWriter {
     this.#schedule = schedule;
     this.#retention = new LogRetention({ parts, archive, log: durableLog, plan });
     this.readOlder = (last) => archive.readOlder(last);
-    archive.whenStable = () => this.#logWork.whenIdle();
+    archive.whenStable = () => this.whenStable();
     parts.feed.add(new ClockCheck(parts));
     parts.writes.syncs = durableLog.syncs;
     queue.onAppended = (batches, bytes) => this.#appended(batches, bytes);
@@ -85,6 +85,11 @@ export class DurableWriter implements StoreWriter {
       alone: (work) => this.#logWork.run(work),
       commit: (append) => this.commit(append),
     });
+  }
+
+  /** As in `StoredBatches`. */
+  whenStable(): Promise<void> {
+    return this.#logWork.whenIdle();
   }
 
   checkWritable(): void {

@@ -2,7 +2,7 @@ import type { ScannedStream } from '../../log/archive.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { slicedPacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
-import { runSteps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/steps.js';
 import { TimeSlice } from '../../platform/time-slices.js';
 import { LogMoved } from '../../log/blocks/block.js';
 import type { Feed } from '../../log/memory/feed.js';
@@ -27,6 +27,8 @@ export interface AsyncTransactionParts extends TransactionRunnerParts {
   readonly pinnedBytesMax: number;
   /** Throws if the store accepts no writes. */
   readonly checkWritable: () => void;
+  /** Runs a read of old batches, and again if the log has changed them meanwhile. */
+  readonly readPast: <A>(work: () => Steps<A>) => Promise<A>;
   /** Throws if `nextId` cannot take numbers at once. */
   readonly checkSequences: () => void;
   /**
@@ -99,7 +101,7 @@ export class AsyncTransactionRunner {
       const pacer = slicedPacer(platform, () => {
         if (signal?.aborted === true) throw abortedError(signal);
       });
-      call.scanned.set(name, await runSteps(this.#parts.retained.archive!.scanStream(name, pacer)));
+      call.scanned.set(name, await this.#parts.readPast(() => this.#parts.retained.archive!.scanStream(name, pacer)));
     }
   }
 
