@@ -52,6 +52,24 @@ function countUser(pool: pg.Pool, change: 1 | -1): void {
 }
 
 /**
+ * A connection needs a listener from the moment that the pool hands it out: the server's message that ends the session
+ * can come in the same packet as the one that begins it, before a promise of `connect` has resolved.
+ */
+function borrow(pool: pg.Pool): Promise<pg.PoolClient> {
+  return new Promise((resolve, reject) => {
+    pool.connect((error, client) => {
+      if (client === undefined) reject(error!);
+      else resolve(client.on('error', ignoreLostConnection));
+    });
+  });
+}
+
+function giveBack(client: pg.PoolClient, isUsable: boolean): void {
+  client.off('error', ignoreLostConnection);
+  client.release(!isUsable);
+}
+
+/**
  * Runs statements on a pool, again after failures that may pass. It keeps no state in a session, so a pooler may give
  * each transaction another one.
  */
@@ -122,7 +140,6 @@ export class PostgresClient {
       return [await this.#within(limitMs, 'answer', answer)].flat().at(-1)!.rows;
     };
     let isUsable = true;
-    client.on('error', ignoreLostConnection);
     try {
       return await work(query);
     } catch (error) {
@@ -136,18 +153,17 @@ export class PostgresClient {
       throw error;
     } finally {
       call.isCommitting = false;
-      client.off('error', ignoreLostConnection);
-      client.release(!isUsable);
+      giveBack(client, isUsable);
     }
   }
 
   async #connect(limitMs: number): Promise<pg.PoolClient> {
     if (this.closing.aborted) throw closedError();
-    const connecting = this.pool.connect();
+    const connecting = borrow(this.pool);
     try {
       return await this.#within(limitMs, 'connection', connecting);
     } catch (error) {
-      connecting.then((late) => late.release(), ignoreLostConnection);
+      connecting.then((late) => giveBack(late, true), ignoreLostConnection);
       throw error;
     }
   }

@@ -129,6 +129,26 @@ describe('a transaction whose connection is lost during the commit', () => {
   });
 });
 
+it('survives a session that the server ends as soon as it has begun', async () => {
+  const pool = new pg.Pool({ connectionString: server.url });
+  onTestFinished(() => pool.end());
+  const unheard: unknown[] = [];
+  pool.once('connect', (client) => {
+    const error = Object.assign(new Error('terminating connection'), { severity: 'FATAL', code: '57P01' });
+    // As if both messages were in one packet: before any promise resolves.
+    process.nextTick(() => {
+      try {
+        client.connection.emit('errorMessage', error);
+      } catch (thrown) {
+        unheard.push(thrown);
+      }
+    });
+  });
+  const { store, add, errors } = await open('ended at once', { connectionString: undefined, pool });
+  expect([(await add('a')).offset, unheard, errors]).toEqual([1, [], []]);
+  await store.close();
+});
+
 it('leaves the pool of the program open, and no connection of its own', async () => {
   const pool = new pg.Pool({ connectionString: server.url, application_name: 'program' });
   const { store, add } = await open('pool', { connectionString: undefined, pool });
