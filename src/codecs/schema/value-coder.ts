@@ -55,8 +55,11 @@ export function valueCoder(schema: Schema, bytes: ByteCodec = json): ValueCoder<
   return {
     encode(value) {
       try {
+        const normal = validate(value, new TraversalLimits('RowInvalid'));
+        // Only a field of an object can be missing: no codec of bytes reads anything else back as undefined.
+        if (normal === undefined) throw new ValueError('RowInvalid', 'is undefined, which is not data: use null');
         const to = new ByteWriter();
-        write(validate(value, new TraversalLimits('RowInvalid')), to);
+        write(normal, to);
         return to.since(0);
       } catch (error) {
         throw toMemoirError(error, `a value of ${codec.name}`);
