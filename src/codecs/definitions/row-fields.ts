@@ -25,7 +25,7 @@ export function dataFields(codec: Codec, advice: string): RowFields {
   for (const branch of branches) {
     const fields = fieldsOf(branch);
     if (fields === undefined || fields.rest !== undefined)
-      throw invalid('codec', `${codec.name} is not an object with known fields: use ${advice}, or see withShape()`);
+      throw invalid('codec', `${codec.name} is not an object with known fields: use ${advice}, or withShape()`);
     for (const [name, field] of fields.known) byName.set(name, [...(byName.get(name) ?? []), field]);
   }
   return { byName, branches: branches.length };

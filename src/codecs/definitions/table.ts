@@ -93,12 +93,8 @@ type AnyOptions = TableOptions<never, unknown, unknown> & { readonly references?
 
 /** As `table`, for a schema that has been read. */
 export function defineTable({ codec, schema, validate }: ReadSchema, options: AnyOptions): Table {
-  if (!isCodec(codec))
-    throw invalid(
-      'codec',
-      `the first argument of table() must be an io-ts codec or a Standard Schema, got ${show(codec)}`,
-    );
-  if (!isObject(options)) throw invalid('options', 'the second argument of table() must be { primaryKey, indexes }');
+  if (!isCodec(codec)) throw invalid('codec', `must be an io-ts codec or a Standard Schema, got ${show(codec)}`);
+  if (!isObject(options)) throw invalid('options', 'must be { primaryKey, indexes }');
   const fields = rowFields(codec);
   const primaryKey = checkPrimaryKey(options.primaryKey, fields);
   const specs = options.indexes === undefined ? {} : options.indexes;

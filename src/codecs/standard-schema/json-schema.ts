@@ -38,7 +38,7 @@ export function jsonSchemaOf(schema: StandardSchema, libraryOptions: object | un
 
 export function jsonReader(root: JsonNode): ReadNode<JsonNode> {
   return (node, read) => {
-    const { $ref, type, allOf, properties, additionalProperties: rest, items, prefixItems } = node;
+    const { $ref, type, properties, additionalProperties: rest, items, prefixItems } = node;
     const members = node.anyOf ?? node.oneOf;
     const values = node.const === undefined ? node.enum : [node.const];
     if ($ref) return read(resolve(root, $ref));
@@ -50,11 +50,11 @@ export function jsonReader(root: JsonNode): ReadNode<JsonNode> {
       return items || (node.minItems ?? Infinity) < prefixItems.length ? undefined : tuple(prefixItems.map(read));
     }
     if (type !== 'object') return scalar(type);
-    if (members || allOf || node.patternProperties) return undefined;
+    if (members || node.allOf || node.patternProperties) return undefined;
     const fields = Object.entries(properties ?? {});
     if (rest) return fields.length > 0 ? undefined : map(read(rest));
-    // Within a schema, `{ type: 'object' }` stands for any object.
-    if (!properties && node !== root) return undefined;
+    // Within a schema, an object without fields stands for any object, unless it is closed.
+    if (fields.length === 0 && rest !== false && node !== root) return undefined;
     return object(
       fields.map(([name, field]) => [
         name,
@@ -66,7 +66,7 @@ export function jsonReader(root: JsonNode): ReadNode<JsonNode> {
 
 /** Follows a JSON Pointer without escapes. What it does not find is unknown. */
 function resolve(root: JsonNode, reference: string): JsonNode {
-  let node: unknown = { '#': root };
-  for (const step of reference.split('/')) node = (node as Record<string, unknown> | undefined)?.[step];
-  return node ?? {};
+  return reference
+    .split('/')
+    .reduce<object>((node, step) => (node as Record<string, object | undefined>)[step] ?? {}, { '#': root });
 }

@@ -29,7 +29,8 @@ export const withGivenShape = new WeakMap<object, ReadSchema>();
 export function readSchema(schema: Schema, isRow?: boolean): ReadSchema {
   // An io-ts codec remains one if a program has given it this property, too.
   if (!isObject(schema) || !('~standard' in schema) || tagged(schema as never)) return { codec: schema as Codec };
-  if (withGivenShape.has(schema)) return withGivenShape.get(schema)!;
+  const given = withGivenShape.get(schema);
+  if (given) return given;
   const { codec, removable } = readStructure(...readerFor(schema), isRow);
   return { codec, schema, validate: schemaRunner(schema, normalizerOf(codec), removable) };
 }

@@ -46,8 +46,11 @@ function noAnswer(schema: object, input: unknown): ValueError {
 
 /** An updated row without its removed fields, and without objects of the stored row, which a schema might modify. */
 function detached(row: Data, base: Data): Data {
-  const fields = Object.entries(row).filter(([, item]) => item !== undefined);
-  return Object.fromEntries(fields.map(([name, item]) => [name, item === base[name] ? cloneData(item) : item]));
+  return Object.fromEntries(
+    Object.entries(row)
+      .filter(([, item]) => item !== undefined)
+      .map(([name, item]) => [name, item === base[name] ? cloneData(item) : item]),
+  );
 }
 
 /** A long array may have an issue for each element. */

@@ -64,6 +64,10 @@ export const readValibot: ReadNode<ValibotNode> = (node, read, transformed) => {
       if (!('wrapped' in (node as object))) return scalar(node.class?.name ?? type);
       // optional, exact_optional, undefinedable, nullable and nullish, or their opposites.
       if (type.startsWith('non_')) return without(read(node.wrapped), absent);
-      return union([read(node.wrapped), ...(node.default === undefined ? absent : [])]);
+      // A default takes the place of what is absent, and may itself be null.
+      return union([
+        read(node.wrapped),
+        ...(node.default === undefined ? absent : node.default === null ? [t.null] : []),
+      ]);
   }
 };

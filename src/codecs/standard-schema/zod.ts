@@ -10,6 +10,8 @@ interface ZodNode {
     /** All values of an enum or literal. */
     readonly values?: ReadonlySet<unknown>;
     readonly bag: { readonly Class?: { readonly name: string } };
+    /** The schema that `refine` or `describe` has copied. The copy lacks its `Class`. */
+    readonly parent?: ZodNode;
   };
 }
 
@@ -33,7 +35,7 @@ type ZodChild = 'innerType' | 'element' | 'keyType' | 'valueType' | 'left' | 'ri
 
 /** Zod's JSON Schema says nothing of Dates, bigints and bytes, and Zod Mini has none. */
 export const readZod: ReadNode<ZodNode> = (node, read, transformed) => {
-  const { def, values, bag } = node._zod;
+  const { def, values, bag, parent } = node._zod;
   const checks = [def, ...(def.checks ?? []).map((check) => check._zod.def)];
   switch (def.type) {
     case 'number':
@@ -48,9 +50,9 @@ export const readZod: ReadNode<ZodNode> = (node, read, transformed) => {
       return object(Object.entries(def.shape).map(([name, field]) => [name, read(field)]));
     case 'record': {
       if (def.mode === 'loose') return undefined;
-      const keys = def.partial ? undefined : def.keyType._zod.values;
+      const keys = def.keyType._zod.values;
       const value = read(def.valueType);
-      return keys ? object([...keys].map((key) => [String(key), value])) : map(value);
+      return keys && !def.partial ? object([...keys].map((key) => [String(key), value])) : map(value);
     }
     case 'array': {
       const items = list(read(def.element));
@@ -80,6 +82,6 @@ export const readZod: ReadNode<ZodNode> = (node, read, transformed) => {
       return def.out._zod.def.type === 'transform' ? unknown : read(def.out);
     }
     default:
-      return scalar(bag.Class?.name ?? def.type);
+      return scalar(bag.Class?.name ?? def.type) ?? (parent && read(parent));
   }
 };

@@ -86,6 +86,24 @@ describe('the shape of a schema', () => {
     expectShape('{a: string, b: bigint}', v.intersect([v.object({ a: v.string() }), v.object({ b: v.bigint() })]));
   });
 
+  it('has null if that is a default of Valibot', () => {
+    const schema = v.object({ a: v.nullish(v.string(), null), b: v.nullable(v.date(), null) });
+    expectShape('{a: null | string, b: null | date}', schema, { a: null, b: null }, { a: 'x', b: new Date(1) });
+    const coder = valueCoder(schema);
+    expect(coder.decode(coder.encode({ b: null }))).toEqual({ a: null, b: null });
+  });
+
+  it('is bytes for those of Zod with a condition or a description', () => {
+    const Bytes = z.instanceof(Uint8Array);
+    expectShape('bytes', Bytes.refine(({ length }) => length > 0).describe('a key'), Uint8Array.of(1));
+    expectShape('bytes', mini.instanceof(Uint8Array).check(mini.minLength(1)), Uint8Array.of(1));
+  });
+
+  it("is plain data for ArkType's object, which may have any keys", () => {
+    const schema = type({ a: 'object', b: 'object[]', c: { '+': 'reject' } });
+    expectShape('{a: plain, b: list<plain>, c: {}}', schema, { a: { x: 1 }, b: [{ y: [2] }], c: {} });
+  });
+
   it('is that of the output for ArkType', () => {
     expectShape('{a: date, b: int}', type({ a: 'string.date.parse', b: 'string.integer.parse' }));
     expectShape('list<bigint | string>', type('(bigint | string)[]'), [1n, 'a']);
@@ -160,6 +178,14 @@ describe('a table', () => {
       { id: 'x', kind: 'a', n: 1 },
       { id: 'y', kind: 'b' },
     ]);
+  });
+
+  it('has a transformed field of ArkType as its key, if its type is named', () => {
+    const id = type('string')
+      .pipe((text) => text.toLowerCase())
+      .to('string');
+    const store = createStore({ tables: { items: table(type({ id }), { primaryKey: 'id' }) } });
+    expect(store.transact((tx) => tx.items.insert({ id: 'X' })).result).toEqual({ id: 'x' });
   });
 
   it.each([
