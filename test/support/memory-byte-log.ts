@@ -114,7 +114,11 @@ class MemoryByteLog implements ByteLog {
 
   async *read(from: number, to = this.head): AsyncGenerator<Entry> {
     await Promise.resolve();
-    for (let offset = from; offset <= to; offset++) yield this.#medium.entries[offset - this.#medium.floor]!;
+    for (let offset = from; offset <= to; offset++) {
+      const entry = this.#medium.entries[offset - this.#medium.floor];
+      if (entry === undefined) throw new Error(`the log has no entry ${offset}`);
+      yield entry;
+    }
   }
 
   async compact(before: number): Promise<void> {

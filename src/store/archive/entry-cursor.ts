@@ -45,7 +45,7 @@ export class EntryCursor {
       const [from, to] = this.#rangeAround(offset);
       this.#entries = this.#pacer.isSync ? indexed!.entries(from, to) : yield* settled(this.#read(from, to));
       this.#version = version;
-      assert(this.#entries.length > 0, 'the log has every entry up to its head');
+      assert(this.#entries[0]?.offset === from, 'the log has every entry up to its head');
     }
   }
 
