@@ -225,9 +225,10 @@ export class ReadableStore {
     checkOptions('streamAsync', options, ['signal']);
     const { stream, logged } = this.#openStream(name);
     const { archive } = this.#parts.retained;
-    if (archive === undefined || archive.isSync || stream.floor === 1) return stream;
-    const found = await this.#inSlices(options, (pacer) => archive.scanStream(logged.name, pacer));
-    LoggedStream.useScan(logged, { found });
+    await this.#inSlices(options, function* (pacer) {
+      if (archive === undefined || archive.isSync || stream.floor === 1) return;
+      LoggedStream.useScan(logged, { found: yield* archive.scanStream(logged.name, pacer) });
+    });
     return stream;
   }
 

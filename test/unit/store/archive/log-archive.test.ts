@@ -100,6 +100,8 @@ describe('reads in time slices', () => {
     controller.abort();
     expect(await codes(started)).toEqual(started.map(() => 'WaitAborted'));
     expect(store.holders()).toEqual([]);
+    const { signal } = controller;
+    expect(await codes([store.streamAsync('account-1', { signal })])).toEqual(['WaitAborted']);
   });
 
   it('never give batches of another log after a restore', async () => {
