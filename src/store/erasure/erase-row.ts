@@ -164,8 +164,8 @@ function tooLargeError({ table, key }: ErasureRequest, cause: MemoirError): Memo
   const { limit, actual } = cause;
   const message =
     `erasing ${table.name} ${show(key)} changes more of the present state than the log, batchChangesMax or ` +
-    'batchBytesMax allows in one batch. First, in several transactions, delete the rows that go with it, and truncate ' +
-    'the streams that are state and have its events';
+    'batchBytesMax allows in one batch. First, in several transactions, delete the rows that go with it, and ' +
+    'truncate the streams that are state and have its events';
   const sizes = limit === undefined || actual === undefined ? {} : { limit, actual };
   return new MemoirError('BatchTooLarge', message, { table: table.name, cause, ...sizes });
 }
