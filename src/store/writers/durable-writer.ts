@@ -105,7 +105,7 @@ export class DurableWriter implements StoreWriter {
     return this.#transact(body, options, false);
   }
 
-  /** One attempt of a transaction that was accepted earlier. It also runs while the store closes, which waits for it. */
+  /** One attempt of a transaction that was accepted earlier. Also runs while the store closes, which waits for it. */
   transactPending(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
     return this.#transact(body, options, false, this.#queue);
   }
