@@ -75,7 +75,8 @@ export async function followStore(
 }
 
 /** Builds a state again if values were erased meanwhile, which it may have. */
-async function betweenErasures({ log, erasures }: StoreParts, build: () => Promise<StartState>): Promise<StartState> {
+async function betweenErasures(source: StoreParts, build: () => Promise<StartState>): Promise<StartState> {
+  const { log, erasures, streams } = source;
   for (;;) {
     if (erasures.isRunning) await erasures.whenIdle();
     const { erasures: before, epoch } = log;
@@ -84,6 +85,9 @@ async function betweenErasures({ log, erasures }: StoreParts, build: () => Promi
       if (log.erasures === before) return built;
       built.hold.release();
     } catch (error) {
+      // An erasure by another process changes the log, or makes the store open it again, before the store knows of it.
+      if (error instanceof MemoirError && ['LineageChanged', 'StoreClosed'].includes(error.code))
+        await streams.stored?.whenStable?.();
       if (log.erasures === before || log.epoch !== epoch) throw error;
     }
   }

@@ -2,7 +2,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { createStore, openStore, table } from '../../../../src/index.js';
+import { createStore, openStore, projection, table } from '../../../../src/index.js';
 import type { BlockStore } from '../../../../src/log/blocks/block-store.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
@@ -76,6 +76,28 @@ describe('after an erasure that a process has yet to learn of', () => {
       ]),
     );
     expect(emails).toEqual(['gone', 'gone', 'gone', 'gone']);
+  });
+
+  it.each([false, true])(
+    'a projection that is built from the log waits for it, with readOnly: %s',
+    async (readOnly) => {
+      const sent = projection({
+        name: 'sent',
+        version: 1,
+        from: 'log',
+        events,
+        tables: { sent: table(events.Sent, { primaryKey: 'to' }) },
+        on: { Sent: (tx, { data }) => void tx.sent.put(data) },
+      });
+      const follower = await readWhileBehind({ readOnly }, (store) => store.project(sent));
+      await follower.waitFor(21);
+      expect([...follower.now().sent.scan()]).toEqual([{ to: 'gone' }]);
+    },
+  );
+
+  it('an undo does not bring back the values of its batch', async () => {
+    const undoing = readWhileBehind({}, (store) => store.undo(2, { compensate: () => undefined }));
+    await expect(undoing).rejects.toMatchObject({ code: 'Conflict', message: expect.stringContaining('erased') });
   });
 
   it('a transaction that needs old events waits for it', async () => {
