@@ -9,10 +9,10 @@ import { Crossings } from './harness/crossings.js';
 import { printProgram, runProgram, runSeed, type Failure, type Program } from './harness/program.js';
 import { shrink } from './harness/shrink.js';
 
-const { MEMOIR_PROGRAMS = 80, MEMOIR_PROGRAM } = process.env;
+const { MEMOIR_PROGRAMS = 24, MEMOIR_PROGRAM } = process.env;
 
-/** Rare pairs get more programs, up to this number. */
-const PROGRAMS_MAX = 800;
+/** Pairs that are missing then get programs of their own, up to this number. */
+const FOCUSED_MAX = 500;
 
 function report({ program, error }: Failure, advice: string): Error {
   return new Error(`this program fails, see the cause below:\n${printProgram(program)}\n${advice}`, { cause: error });
@@ -25,12 +25,14 @@ it('a whole store does what the model does, in programs that cross all pairs of 
     return;
   }
   const crossings = new Crossings(features);
+  const count = Number(MEMOIR_PROGRAMS);
   let done = 0;
-  for (; done < Number(MEMOIR_PROGRAMS) || (crossings.missing.length > 0 && done < PROGRAMS_MAX); done++) {
+  for (; done < count || (crossings.missing.length > 0 && done < count + FOCUSED_MAX); done++) {
     const seed = randomSeed + done;
-    const failure = await runSeed(features, seed, crossings);
+    const missing = done < count ? [] : crossings.missing;
+    const failure = await runSeed(features, seed, crossings, missing[seed % missing.length]);
     if (failure === undefined) continue;
-    const advice = `Repeat it with MEMOIR_SEED=${seed}, or save the program and set MEMOIR_PROGRAM to its file.`;
+    const advice = `It was shrunk from seed ${seed}. To repeat it, save it and set MEMOIR_PROGRAM to its file.`;
     throw report(await shrink(features, failure), advice);
   }
   console.info(`Of ${done} programs from seed ${randomSeed}, these have crossed each pair:\n${crossings.toString()}`);

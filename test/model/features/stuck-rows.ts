@@ -5,7 +5,7 @@ import { MemoirError } from '../../../src/index.js';
 import { feature } from '../harness/feature.js';
 import { rowsOf, sortBy, type Draft } from '../harness/model.js';
 import { Refusal } from '../harness/outcome.js';
-import { statement } from '../harness/part.js';
+import { statement, step } from '../harness/part.js';
 import { MINUTE, START } from '../harness/world.js';
 
 const LOCKS = ['l1', 'l2', 'l3'];
@@ -33,14 +33,16 @@ export const stuckRows = feature({
     atBegin(draft) {
       for (const { id } of dueLocks(draft)) {
         const [owner] = ownerOf(draft, id);
-        if (owner !== undefined && ownerOf(draft, null).length > 0) continue;
+        if (owner !== undefined && ownerOf(draft, null).length > 0) {
+          tookEffect();
+          continue;
+        }
         draft.set('locks', id as string, undefined);
         if (owner !== undefined) draft.set('owners', owner['id'] as string, { ...owner, lock: null });
       }
     },
     onRead(draft, table, key) {
       if (table !== 'locks' || !(Number(draft.found[table]?.[key]?.['until']) <= draft.at)) return;
-      tookEffect();
       // An async transaction gets the error at its commit, if the row has expired after the body read it.
       draft.mayFailWith.push('RowInvalid');
       throw new Refusal('RowInvalid');
@@ -54,7 +56,7 @@ export const stuckRows = feature({
     },
     statements: {
       lock: statement({
-        weight: 2,
+        weight: 3,
         draw: (random) => ({ id: random.pick(LOCKS), until: (world.time - START) / MINUTE + 1 }),
         run(tx, { id, until }) {
           if (tx['locks']!.get(id) !== undefined) return false;
@@ -68,6 +70,7 @@ export const stuckRows = feature({
         run: (tx, id) => tx['owners']!.delete(`of ${id}`),
       }),
     },
+    steps: { 'let the locks expire': step({ weight: 2, run: () => void (world.time += MINUTE) }) },
     expectsError: (error) => error instanceof MemoirError && error.reason === 'ExpiredRowStuck',
   }),
 });

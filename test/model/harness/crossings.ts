@@ -1,9 +1,9 @@
 import type { Feature } from './feature.js';
 import { ALL_KINDS } from './kinds.js';
+import { MODES } from './world.js';
 
 /** Two features cross if both take effect within this many steps of one program. */
 const NEAR = 8;
-const MODES = ['development', 'production'];
 
 /** Counts the programs in which a feature has crossed another one, a kind of store, or a mode. */
 export class Crossings {
@@ -36,8 +36,8 @@ export class Crossings {
   }
 
   /** The pairs that can cross, and have not. */
-  get missing(): string[] {
-    return [...this.#counts].filter(([, count]) => count === 0).map(([one]) => one);
+  get missing(): string[][] {
+    return [...this.#counts].filter(([, count]) => count === 0).map(([one]) => one.split(' and '));
   }
 
   /** A table of the counts. A dot is a pair that cannot cross. */

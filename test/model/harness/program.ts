@@ -5,7 +5,7 @@ import type { Feature } from './feature.js';
 import { ALL_KINDS, type KindName } from './kinds.js';
 import { inTime } from './outcome.js';
 import { drawCall, type Call, type Step } from './part.js';
-import { World, type Mode } from './world.js';
+import { MODES, World, type Mode } from './world.js';
 
 /** All that is needed to repeat a run, as JSON. */
 export interface Program {
@@ -24,19 +24,33 @@ export interface Failure {
 
 const STEPS = 40;
 
-/** Draws a program and runs it. Each step is drawn when the one before has run, so that it fits the state. */
-export function runSeed(all: readonly Feature[], seed: number, crossings?: Crossings): Promise<Failure | undefined> {
+/**
+ * Draws a program and runs it. Each step is drawn when the one before has run, so that it fits the state.
+ *
+ * @param focus features, a kind or a mode that the program must have; these features get more of its steps
+ */
+export function runSeed(
+  all: readonly Feature[],
+  seed: number,
+  crossings?: Crossings,
+  focus: readonly string[] = [],
+): Promise<Failure | undefined> {
   const random = new TestRandom(Math.imul(seed, 0x9e3779b1));
-  const kind = ALL_KINDS[seed % ALL_KINDS.length]!;
-  const mode = random.pick<Mode>(['development', 'production']);
+  const wanted = all.filter(({ name }) => focus.includes(name));
+  const has = ({ kinds = ALL_KINDS }: Feature, kind: KindName): boolean => kinds.includes(kind);
+  const possible = ALL_KINDS.filter((one) => wanted.every((feature) => has(feature, one)));
+  const kind = possible.find((one) => focus.includes(one)) ?? possible[seed % possible.length]!;
+  const mode = MODES.find((one) => focus.includes(one)) ?? random.pick(MODES);
   // With fewer features, each of them gets more steps, and none hides what another does.
   const share = random.pick([0.5, 0.75, 1]);
-  const on = all.filter((one, i) => (one.kinds?.includes(kind) ?? true) && (i === 0 || random.bool(share)));
+  const on = all.filter((one, i) => has(one, kind) && (i === 0 || wanted.includes(one) || random.bool(share)));
   const features = Object.fromEntries(on.map((one) => [one.name, one.settings?.(random) ?? {}]));
   return run(all, { kind, mode, features }, crossings, (world, steps, done) => {
     if (done === STEPS) return undefined;
-    const isRacing = world.transactions.arePending && random.bool(0.8);
-    return drawCall(random, isRacing ? steps.filter(([, { overlaps }]) => overlaps) : steps);
+    if (world.transactions.arePending && random.bool(0.8)) return drawCall(random, steps.filter(([, one]) => one.overlaps));
+    const names = wanted.flatMap((one) => Object.keys(world.parts[on.indexOf(one)]!.steps ?? {}));
+    const focused = steps.filter(([name]) => names.includes(name));
+    return drawCall(random, focused.length > 0 && random.bool(0.3) ? focused : steps);
   });
 }
 

@@ -15,7 +15,8 @@ import type { Store, Tables } from './store-types.js';
 import { Timers } from './timers.js';
 import { Transactions } from './transactions.js';
 
-export type Mode = 'development' | 'production';
+export const MODES = ['development', 'production'] as const;
+export type Mode = (typeof MODES)[number];
 
 /** The time at which programs begin. Their other times are minutes from then. */
 export const START = Date.UTC(2001, 0, 1);
