@@ -7,14 +7,18 @@ import type { Store } from '../harness/store-types.js';
 import { KEYS } from './rows.js';
 
 /** The synchronous methods that read the past, or those that return promises. They reach back to `oldest`. */
-function pastOf(store: Store, isAsync: boolean) {
-  const oldest = isAsync ? store.retainedFrom : store.floor;
+function pastOf(store: Store, isAsync: boolean, keptFrom: number) {
+  // A shared log deletes in the background, and other processes notice that late.
+  const oldest = isAsync ? Math.min(store.floor, Math.max(store.retainedFrom, keptFrom)) : store.floor;
+  const range = { from: oldest };
   return {
     oldest,
+    isFirst: !isAsync || oldest === store.retainedFrom,
     asOf: (offset: number) => (isAsync ? store.asOfAsync(offset) : store.asOf(offset)),
-    steps: () => (isAsync ? store.stepsAsync() : store.steps({ from: oldest })),
+    steps: () => (isAsync ? store.stepsAsync(range) : store.steps(range)),
     diff: (from: number, to: number) => (isAsync ? store.diffAsync(from, to) : store.diff(from, to)),
-    history: (table: string, key: string) => (isAsync ? store.historyAsync(table, key) : store.history(table, key)),
+    history: (table: string, key: string) =>
+      isAsync ? store.historyAsync(table, key, range) : store.history(table, key),
   };
 }
 
@@ -28,12 +32,12 @@ export const history = feature({
 
     /** Each reads all that a store has of the past, by one of its methods. */
     const readers = {
-      async asOf({ oldest, asOf }: Past): Promise<void> {
+      async asOf({ oldest, isFirst, asOf }: Past): Promise<void> {
         for (const offset of offsetsFrom(oldest - 1).reverse()) {
           using view = await asOf(offset);
           world.checkView(view, offset);
         }
-        if (oldest > 1)
+        if (isFirst && oldest > 1)
           expectMatch('a dropped state', (await attemptAsync(() => asOf(oldest - 2))).code, 'OffsetCompacted');
       },
       async steps({ oldest, steps }: Past): Promise<void> {
@@ -71,7 +75,7 @@ export const history = feature({
     };
 
     async function read({ method, isAsync }: { method: keyof typeof readers; isAsync: boolean }): Promise<void> {
-      for (const store of world.stores) await readers[method](pastOf(store, isAsync));
+      for (const store of world.stores) await readers[method](pastOf(store, isAsync, model.keptFrom));
       if (model.head > 0) tookEffect();
     }
 

@@ -12,7 +12,9 @@ import { ACTORS } from './rows.js';
 function revert(draft: Draft, offset: number): void {
   const { model } = draft;
   const { found, state, written } = model.entries[offset]!;
-  const changes = difference(found, state);
+  // A row that the body has written as it was before its expiry is not among the changes of the batch.
+  const previous = model.stateAt(offset - 1);
+  const changes = difference(found, state).filter(({ table, key, after }) => !matches(previous[table]?.[key], after));
   const hasChanged = (table: string, key: string): boolean => !matches(draft.state[table]?.[key], state[table]?.[key]);
   const expired = changes.filter(({ table, key }) => hasChanged(table, key) && hasExpired(draft, offset, table, key));
   if (changes.some((one) => hasChanged(one.table, one.key) && !expired.includes(one))) throw new Refusal('Conflict');

@@ -47,7 +47,11 @@ export function runSeed(
   const features = Object.fromEntries(on.map((one) => [one.name, one.settings?.(random) ?? {}]));
   return run(all, { kind, mode, features }, crossings, (world, steps, done) => {
     if (done === STEPS) return undefined;
-    if (world.transactions.arePending && random.bool(0.8)) return drawCall(random, steps.filter(([, one]) => one.overlaps));
+    if (world.transactions.arePending && random.bool(0.8))
+      return drawCall(
+        random,
+        steps.filter(([, one]) => one.overlaps),
+      );
     const names = wanted.flatMap((one) => Object.keys(world.parts[on.indexOf(one)]!.steps ?? {}));
     const focused = steps.filter(([name]) => names.includes(name));
     return drawCall(random, focused.length > 0 && random.bool(0.3) ? focused : steps);
