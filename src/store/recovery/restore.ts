@@ -222,6 +222,8 @@ function replaceContent(parts: StoreParts, state: ReplacementState, replaceLog: 
   gaps.reset();
   parts.reconstruction.forget();
   for (const metadata of allMetadata) metadata.reset(state);
+  // The states before a rebuild can still be read if the same log was read again.
+  gaps.addRebuilds((name) => parts.metadata.sequences.get(name));
   feed.reset();
   retention.trim();
 }

@@ -185,3 +185,19 @@ it('a projection can be read after a migration of a log that has a snapshot and 
   await store.transact((tx) => tx.prices.insert({ id: 'ink', cents: 5 }));
   expect(store.now().sums.get('ink')?.cents).toBe(5);
 });
+
+it('a read-only store still refuses the states before a migration when it has read an erased log again', async () => {
+  const projections = [groupBy({ name: 'sums', of: { orders }, by: 'id', measures: { cents: sum('cents') } })];
+  const options = { tables: { orders }, projections, log: fileLog({ dir }) };
+  const old = await openStore(options);
+  for (const id of ['o1', 'o2']) await old.transact((tx) => tx.orders.insert({ id, customer: id, cents: 1 }));
+  await old.close();
+
+  const migrate = { orders: { 2: (row: { cents: number }) => ({ ...row, cents: 100 * row.cents }) } };
+  await using writer = await openStore({ ...options, migrate });
+  await using reader = await openStore({ ...options, migrate, readOnly: true });
+  const { offset } = await writer.erase({ table: 'orders', key: 'o2' }, { fields: { customer: '' } });
+  await reader.waitFor(offset);
+  expect(reader.now().sums.get('o1')?.cents).toBe(100);
+  expect(() => reader.asOf(1).sums.get('o1')).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
+});
