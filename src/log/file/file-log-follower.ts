@@ -258,6 +258,7 @@ class FileFollower implements FollowedLog, IndexableLog {
     if (this.#start !== undefined && equalBytes(marker.digest, this.#start.digest)) return;
     this.#list.resetTo(marker.offset);
     this.#head = marker.offset;
+    this.#erasure = 0;
     this.#start = marker;
     this.#lineage = marker.lineage;
     this.#resets++;

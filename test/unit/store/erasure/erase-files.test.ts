@@ -161,6 +161,16 @@ describe('a reader that follows the log', () => {
     expect([...reader.asOf(20).people.scan()]).toEqual([...store.asOf(20).people.scan()]);
     expect(errors).toEqual([]);
   });
+
+  it('loses an erased row if the erasure is the first batch after a restore', async () => {
+    await using store = await open();
+    await fill(store);
+    await store.restore(await store.snapshot().toBytes());
+    await using reader = await openStore({ ...definitions, log: logOf(), readOnly: true });
+    const { offset } = await store.erase({ table: 'people', key: 'p4' });
+    await reader.waitFor(offset);
+    expect([reader.now().people.has('p4'), reader.now().people.size]).toEqual([false, 9]);
+  });
 });
 
 describe('what reads the log meanwhile', () => {
