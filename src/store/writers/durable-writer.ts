@@ -258,7 +258,7 @@ export class DurableWriter implements StoreWriter {
   #appended(batches: number, bytes: number): void {
     this.#schedule.count(batches, bytes);
     this.#retention.onAppended(batches, bytes);
-    if (!this.#schedule.isDue || this.#logWork.size > 0 || this.#closed !== undefined) return;
+    if (!this.#schedule.isDue || this.#logWork.size > 0 || !this.#parts.streams.isOpen) return;
     this.saveSnapshot().catch((error: unknown) => this.#parts.settings.onError(error));
   }
 }

@@ -249,10 +249,14 @@ describe('a store with many writers', () => {
 
 it('close waits for transactions that must run again because another process was first', async () => {
   const medium = new BlockMedium();
-  const [first, second] = [await open(medium, { writers: 'many' }), await open(medium, { writers: 'many' })];
+  const errors: unknown[] = [];
+  const join = () =>
+    open(medium, { writers: 'many', snapshotEvery: { batches: 1 } }, { onError: errors.push.bind(errors) });
+  const [first, second] = [await join(), await join()];
   const balances = Promise.all([add(first, 'first'), add(second, 'second')]);
   const closed = Promise.all([first.close(), second.close()]);
   await expect(add(second, 'late')).rejects.toMatchObject({ code: 'StoreClosed' });
   await closed;
   expect((await balances).map(({ result }) => result).sort((a, b) => a - b)).toEqual([1, 2]);
+  expect(errors).toEqual([]);
 });
