@@ -1,7 +1,7 @@
 import { feature } from '../harness/feature.js';
 import { expectTrue } from '../harness/match.js';
 import type { Entry } from '../harness/model.js';
-import { attemptAsync } from '../harness/outcome.js';
+import { attemptAsync, until } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 
 interface Taken {
@@ -25,7 +25,16 @@ export const restore = feature({
 
     async function load({ bytes, entries, redefinitions, migrations }: Taken): Promise<void> {
       const passed = bytes.slice();
+      // After a restore to the same state, only this marker tells that another process has noticed it.
+      const unaware = new Set(world.stores);
+      const subscriptions = world.stores.map((store) =>
+        store.changes({ markers: true }).subscribe((item) => {
+          if ('marker' in item && item.marker === 'reset') unaware.delete(store);
+        }),
+      );
       const outcome = await attemptAsync(() => world.deployment.restore(passed));
+      if (outcome.code === undefined) await until('all stores notice a restore', () => unaware.size === 0);
+      for (const subscription of subscriptions) subscription.unsubscribe();
       world.share(passed, 'argument');
       await world.transactions.verify();
       if (outcome.code !== undefined) {
