@@ -73,10 +73,11 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
     expect(problems, 'Correct the example, or mark the block as "ts ignore" with a reason.').toBe('');
   });
 
-  it('imports only public entries, peer dependencies and node: modules', () => {
+  it('imports only public entries, peer dependencies, schema libraries and node: modules', () => {
     const known = [
       ...Object.keys(manifest.exports).map((name) => name.replace('.', 'memoir')),
       ...Object.keys(manifest.peerDependencies),
+      ...['zod', 'zod/v3', 'valibot', 'arktype'],
     ];
     const problems = live.flatMap((block) =>
       parse({ path: `${block.name}.ts`, text: block.code }).imports.flatMap(({ specifier }) =>
