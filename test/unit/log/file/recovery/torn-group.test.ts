@@ -41,12 +41,12 @@ describe('a group of which a power cut has kept some sectors', () => {
 
   // The count and size of a block, and the head of free space, can lie in two sectors.
   it.each([
-    [1, 6, 42],
-    [2, 17, 55],
-    [9, 17, 40],
-    [19, 5, 43],
-    [27, 16, 41],
-    [37, 17, 54],
+    [1, 7, 40],
+    [2, 20, 50],
+    [9, 4, 74],
+    [19, 6, 41],
+    [27, 17, 39],
+    [37, 5, 42],
   ])('is cut off if it begins %i bytes before a sector', async (room, singles, size) => {
     const made = await afterGroup(singles, size, 1);
     expect(SECTOR - (made.start % SECTOR)).toBe(room);
