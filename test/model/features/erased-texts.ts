@@ -15,7 +15,7 @@ interface OldTexts {
   readonly certain: readonly string[];
   /** What other rows have had in these fields. */
   readonly ofOthers: readonly string[];
-  /** The part of that which the store still knows. */
+  /** The texts in `ofOthers` that the store still has. */
   readonly spared: readonly string[];
 }
 
