@@ -81,7 +81,8 @@ it('erases a row whose old texts together are larger than a block', async () => 
   for (let version = 0; version < 6; version++)
     await store.transact((tx) => tx.people.put({ id: 'ada-id', email: `ada@${version} `.repeat(10_000) }));
   expect((await store.erase(ROW)).offset).toBe(7);
-  expect(contentOf(medium).includes('ada')).toBe(false);
+  expect(contentOf(medium).includes('ada@')).toBe(false);
+  expect(contentOf(medium).includes('ada-id')).toBe(false);
 });
 
 it('says what to do if an erasure changes more than fits into a block', async () => {
