@@ -98,7 +98,12 @@ const portableTests = [...portable('test/unit'), ...portable('test/property')];
 const generating = ['**/*-avro.property.test.ts'];
 
 /** Chromium has the same JavaScript engine as Node, so what matters is the platform and the bytes. */
-const browserTests = ['test/unit/codecs', 'test/property/codecs', 'test/property/store'].flatMap(portable);
+const browserTests = [
+  'test/unit/codecs',
+  'test/property/codecs',
+  'test/property/full-store',
+  'test/property/features',
+].flatMap(portable);
 
 const unitTests = ['test/*.test.ts', 'test/unit/**/*.test.ts'];
 const propertyTests = ['test/property/**/*.test.ts'];

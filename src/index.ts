@@ -6,7 +6,7 @@ export type { ByteCodec, RowCoder, RowReader } from './codecs/schema/byte-codec.
 export { json } from './codecs/json/json-codec.js';
 export type { Migrate } from './codecs/evolution/current-schema.js';
 export type { Codec, TypeOf } from './codecs/values/codec.js';
-export { event } from './codecs/definitions/event.js';
+export { event } from './features/events/event.js';
 export type {
   CodecEvents as Events,
   DomainEvent,
@@ -71,11 +71,11 @@ export type { Position } from './log/position.js';
 export type { Abort } from './platform/abort.js';
 export type { DurationStats } from './platform/duration-histogram.js';
 export type { Subscriber } from './log/streams/subscribers.js';
-export type { QuotaStats } from './projections/tables/quotas.js';
+export type { QuotaStats } from './features/quotas/quotas.js';
 export type { Bound, Explanation } from './projections/queries/explain.js';
 export type { Holder, PinStats } from './projections/history/pins.js';
-export { effects } from './txn/effects/effect.js';
-export type { EffectContext, EffectOptions, EffectRetry, Effects } from './txn/effects/effect-types.js';
+export { effects } from './features/effects/effect.js';
+export type { EffectContext, EffectOptions, EffectRetry, Effects } from './features/effects/effect-types.js';
 export type { HistoryOptions } from './projections/history/retention.js';
 export type { Equality, Stamped } from './projections/queries/live/live-queries.js';
 export type {
@@ -96,10 +96,10 @@ export type {
   StoreStats,
   TableStats,
   WriteStats,
-} from './store/stats.js';
-export type { Snapshot, SnapshotOptions } from './projections/snapshots/snapshot.js';
-export type { ReadSnapshotOptions, VerifiedSnapshot } from './projections/snapshots/verified-snapshot.js';
-export { projection, valueProjection } from './projections/definition/projection.js';
+} from './features/statistics/stats.js';
+export type { Snapshot, SnapshotOptions } from './features/snapshots/snapshot.js';
+export type { ReadSnapshotOptions, VerifiedSnapshot } from './features/snapshots/verified-snapshot.js';
+export { projection, valueProjection } from './features/projections/definition/projection.js';
 export type {
   DerivedTables,
   Fold,
@@ -114,17 +114,17 @@ export type {
   ValueProjection,
   ValueRow,
   ValueTable,
-} from './projections/definition/projection-types.js';
-export { openStore } from './store/open-store.js';
-export { readLog, type ReadLogOptions } from './store/history/log-batches.js';
-export { openReplica } from './store/replication/open-replica.js';
-export { readSnapshot } from './store/snapshots/read-snapshot.js';
-export { undoStacks, type UndoStacks } from './store/history/undo-stacks.js';
-export { checkCompatibility, describeSchema, type SchemaSource } from './store/schema/compatibility.js';
-export { createStore } from './store/create-store.js';
-export type { AnyStore, DurableStore, Store, ViewOf } from './store/types/writable-store.js';
-export type { SyncStore } from './store/types/sync-store.js';
-export type { SharedStore, WriterInfo } from './store/types/shared-store.js';
+} from './features/projections/definition/projection-types.js';
+export { openStore } from './full-store/open-store.js';
+export { readLog, type ReadLogOptions } from './full-store/read-log-batches.js';
+export { openReplica } from './full-store/replication/open-replica.js';
+export { readSnapshot } from './features/snapshots/read-snapshot.js';
+export { undoStacks, type UndoStacks } from './features/undo/undo-stacks.js';
+export { checkCompatibility, describeSchema, type SchemaSource } from './features/schema-changes/compatibility.js';
+export { createStore } from './full-store/create-store.js';
+export type { AnyStore, DurableStore, Store, ViewOf } from './full-store/types/writable-store.js';
+export type { SyncStore } from './full-store/types/sync-store.js';
+export type { SharedStore, WriterInfo } from './full-store/types/shared-store.js';
 export type {
   OpenOptions,
   RestoreOptions,
@@ -132,10 +132,14 @@ export type {
   StoreOptions,
   Strict,
   SyncOptions,
-} from './store/types/options.js';
-export type { AsyncTransaction, AsyncTransactionTools, AsyncTransactOptions } from './txn/async/async-types.js';
-export { decideOn, decider } from './txn/decider.js';
-export type { AnyFact, Decided, DecideOptions, Decider, FactOf } from './txn/decider.js';
+} from './full-store/types/options.js';
+export type {
+  AsyncTransaction,
+  AsyncTransactionTools,
+  AsyncTransactOptions,
+} from './features/async-transactions/async-types.js';
+export { decideOn, decider } from './features/events/decider.js';
+export type { AnyFact, Decided, DecideOptions, Decider, FactOf } from './features/events/decider.js';
 export type { Expectation, QueryExpectation, StreamExpectation } from './txn/expectation.js';
 export type {
   Appended,
@@ -149,7 +153,7 @@ export type {
   Unchanged,
   WritableEventStream,
 } from './txn/transaction-types.js';
-export type { Parked } from './txn/projection-build/parked-batches.js';
+export type { Parked } from './features/projections/build/parked-batches.js';
 export type {
   ProjectedStore,
   HistoryRange,
@@ -157,18 +161,24 @@ export type {
   ReadOptions,
   ReadableStore,
   RowChange,
-} from './store/types/readable-store.js';
-export type { Rebuilding, RebuildOptions, Rebuilt } from './store/types/rebuild.js';
-export type { Delivery, StoreEffects } from './store/types/effects.js';
-export type { EffectStats } from './store/effects/outbox-reader.js';
-export type { FirstState, Step, StepsRange } from './store/types/steps.js';
-export type { UndoOptions, Undone } from './store/types/undo.js';
-export type { PersonalFields } from './codecs/definitions/personal-fields.js';
-export type { EraseOptions, ErasedRow, ErasureDoubt, ErasureReceipt } from './store/types/erasure.js';
-export type { Replica, ReplicaOptions, ReplicaSource } from './store/types/replica.js';
-export type { FollowingOptions, FollowingStore } from './store/types/following-store.js';
-export type { AddIndexOptions } from './store/schema/schema-changes.js';
-export type { NewName, One, WithIndex, WithTable, WithoutIndex } from './store/schema/schema-change-types.js';
+} from './full-store/types/readable-store.js';
+export type { Rebuilding, RebuildOptions, Rebuilt } from './features/projections/rebuild-types.js';
+export type { Delivery, StoreEffects } from './features/effects/control-types.js';
+export type { EffectStats } from './features/effects/outbox-reader.js';
+export type { FirstState, Step, StepsRange } from './features/past-states/steps-types.js';
+export type { UndoOptions, Undone } from './features/undo/undo-types.js';
+export type { PersonalFields } from './features/erasure/personal-fields.js';
+export type { EraseOptions, ErasedRow, ErasureDoubt, ErasureReceipt } from './features/erasure/erasure-types.js';
+export type { Replica, ReplicaOptions, ReplicaSource } from './full-store/types/replica.js';
+export type { FollowingOptions, FollowingStore } from './full-store/types/following-store.js';
+export type { AddIndexOptions } from './features/schema-changes/schema-changes.js';
+export type {
+  NewName,
+  One,
+  WithIndex,
+  WithTable,
+  WithoutIndex,
+} from './features/schema-changes/schema-change-types.js';
 export type {
   Coalesced,
   Consumed,
@@ -176,7 +186,7 @@ export type {
   FollowOptions,
   StreamOptions,
   WithMarkers,
-} from './store/types/stream-options.js';
-export { upgrade } from './store/upgrades/upgrade.js';
-export type { Upgrade, UpgradeOptions, UpgradePortions } from './store/upgrades/upgrade.js';
+} from './store/stream-options.js';
+export { upgrade } from './features/upgrades/upgrade.js';
+export type { Upgrade, UpgradeOptions, UpgradePortions } from './features/upgrades/upgrade.js';
 export type { Limits } from './txn/writes/write-context.js';

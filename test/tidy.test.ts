@@ -117,7 +117,7 @@ describe('a check', () => {
     const problems = (path: string, text: string) => exportProblems([file(path, text)], ['src/index.ts']);
     expect(problems('src/index.ts', "export * from './store.js';")).toHaveLength(1);
     expect(problems('src/index.ts', "export * as store from './store.js';")).toHaveLength(1);
-    expect(problems('src/store/create-store.ts', 'export default 1;')).toHaveLength(1);
+    expect(problems('src/full-store/create-store.ts', 'export default 1;')).toHaveLength(1);
     expect(problems('src/log/index.ts', "export { a } from './a.js';")).toHaveLength(1);
     expect(problems('src/index.ts', "export { a } from './a.js';")).toEqual([]);
   });

@@ -7,7 +7,7 @@ import type { View } from '../projections/queries/view-types.js';
 import type { ConflictCheck } from '../projections/queries/live/conflict-check.js';
 import { tablesOf } from '../projections/queries/read-set.js';
 import type { ChangedKeys } from './changed-keys.js';
-import { checkStream } from './emitted-events.js';
+import { checkStream } from '../features/events/emitted-events.js';
 import { erasureConflict } from './metadata/erases.js';
 import type { StoreMetadata } from './metadata/store-metadata.js';
 import type { Committer } from './commit/committer.js';

@@ -1,6 +1,6 @@
 import { withProtectedTables } from '../projections/queries/protected-table.js';
 import { ViewFacade } from '../projections/queries/view.js';
-import { AsyncFacade } from './async/async-facade.js';
+import { AsyncFacade } from '../features/async-transactions/async-facade.js';
 import { PublicTransaction } from './transaction.js';
 
 /** Classes with the same tables. */

@@ -9,12 +9,12 @@ import {
   type EventDefinitions,
   type OpenStream,
   type StreamHeads,
-} from './emitted-events.js';
+} from '../features/events/emitted-events.js';
 import { RESERVED_PREFIX } from './metadata/reserved-sequences.js';
 import { seededRandom } from './seeded-random.js';
-import type { StreamReader } from './stream-state/stream-reader.js';
-import type { ReadRow } from './stream-state/stream-tables.js';
-import { TransactionStream } from './stream-state/transaction-stream.js';
+import type { StreamReader } from '../features/events/stream-state/stream-reader.js';
+import type { ReadRow } from '../features/events/stream-state/stream-tables.js';
+import { TransactionStream } from '../features/events/stream-state/transaction-stream.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
 import type { Limits, ReferenceChecks, WriteContext } from './writes/write-context.js';
 

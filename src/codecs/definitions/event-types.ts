@@ -1,6 +1,6 @@
 import type { Schema, Takes } from '../standard-schema/standard-types.js';
 import type { Codec, TypeOf } from '../values/codec.js';
-import type { PersonalFields } from './personal-fields.js';
+import type { PersonalFields } from '../../features/erasure/personal-fields.js';
 import type { FieldNotes, Input } from './table-types.js';
 
 /** The domain events of a store: the codec or Standard Schema of each type's data, by the name of the type. */

@@ -8,7 +8,7 @@ import { joinFields } from '../shapes/join-fields.js';
 import { shapeToJson } from '../shapes/shape-json.js';
 import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';
 import type { Codec } from '../values/codec.js';
-import { event } from './event.js';
+import { event } from '../../features/events/event.js';
 import type { CodecEvents } from './event-types.js';
 import { table } from './table.js';
 import type { Table, Tables } from './table-types.js';

@@ -1,6 +1,6 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { isObject } from '../values/codec.js';
-import type { EventDefinition } from '../definitions/event.js';
+import type { EventDefinition } from '../../features/events/event.js';
 import type { Normalize } from '../values/validate-and-copy.js';
 import type { RowSchema, TableSchema } from '../schema/store-schema.js';
 import type { TableDefinition } from '../definitions/table.js';

@@ -8,7 +8,7 @@ import { offsetOf, type Position } from '../../log/position.js';
 import type { Steps } from '../../platform/steps.js';
 import type { Engine } from '../tables/engine.js';
 import type { Retention } from '../history/retention.js';
-import type { StateReconstruction } from '../history/state-reconstruction.js';
+import type { StateReconstruction } from '../../features/past-states/state-reconstruction.js';
 import type { TrackedView } from './live/live-queries.js';
 import type { ReadSet } from './read-set.js';
 import { PinnedView, type PinnedState, type ViewFacade } from './view.js';

@@ -8,9 +8,9 @@ import { equalPlain } from '../../codecs/values/equality.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { RollbackLog } from './rollback-log.js';
 import type { UniqueConflict, TableIndex } from '../indexes/table-index.js';
-import type { ExpiringTable } from './expiring-table.js';
-import type { Quotas } from './quotas.js';
-import type { References } from './references.js';
+import type { ExpiringTable } from '../../features/expiry/expiring-table.js';
+import type { Quotas } from '../../features/quotas/quotas.js';
+import type { References } from '../../features/references/references.js';
 import { TableState } from './table-state.js';
 
 /** A key of a unique index that two rows share; `slot` is the other row's. */

@@ -4,7 +4,7 @@ import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
 import { hashedSequences, isHashedSequence } from '../../log/format/dependency-sequences.js';
 import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
-import { UnknownTables } from '../../projections/snapshots/unknown-tables.js';
+import { UnknownTables } from '../../features/encoding/unknown-tables.js';
 import { currentProjections, streamPrefixesIn } from './reserved-sequences.js';
 import { RecentTransactionIds } from './recent-transaction-ids.js';
 import type { StateHashHistory } from './state-hash-history.js';

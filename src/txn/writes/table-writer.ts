@@ -11,7 +11,7 @@ import { checkOutput } from '../../codecs/standard-schema/run-schema.js';
 import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
-import { deleteRows } from '../references/delete-referrers.js';
+import { deleteRows } from '../../features/references/delete-referrers.js';
 import { uniqueViolation } from './unique-violation-error.js';
 import type { WriteContext } from './write-context.js';
 import { removeRow, writeRow } from './write-row.js';

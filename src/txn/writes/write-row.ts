@@ -4,7 +4,7 @@ import { equalFields } from '../../codecs/values/equality.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import type { TableState } from '../../projections/tables/table-state.js';
-import { checkWrittenRow } from '../references/check-references.js';
+import { checkWrittenRow } from '../../features/references/check-references.js';
 import { uniqueViolation } from './unique-violation-error.js';
 import { chargeWrite, type WriteContext } from './write-context.js';
 

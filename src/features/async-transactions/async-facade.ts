@@ -1,0 +1,69 @@
+import { MemoirError } from '../../platform/errors.js';
+import type { AnyEvent } from '../../log/batch.js';
+import type { UntypedTableReader } from '../../projections/queries/table-reader.js';
+import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
+
+/** What the body of `transactAsync` can use of its transaction. */
+export interface AsyncTransactionMembers {
+  /** @param isDerived true for the table of a projection, which can only be read */
+  table(name: string, isDerived: boolean): UntypedTableReader;
+  nextId(name: string, options?: unknown): number;
+  random(): number;
+  emit(type: unknown, data: unknown, options?: { readonly stream?: unknown }): AnyEvent;
+  stream(name: unknown): TransactionStream;
+}
+
+/**
+ * The `tx` that the body of `transactAsync` gets. It is not a `PublicTransaction`, because V8 optimises the tables of
+ * that one best if only one class of objects is behind them.
+ */
+export class AsyncFacade {
+  readonly #tx: AsyncTransactionMembers;
+
+  constructor(tx: AsyncTransactionMembers) {
+    this.#tx = tx;
+  }
+
+  get at(): never {
+    throw new MemoirError(
+      'AsyncBody',
+      'the body of transactAsync has no tx.at: the time of the batch is that of its commit. Use `transact`, or a clock',
+    );
+  }
+
+  nextId(name: string, options?: unknown): number {
+    return this.#tx.nextId(name, options);
+  }
+
+  random(): number {
+    return this.#tx.random();
+  }
+
+  emit(type: unknown, data: unknown, options?: { readonly stream?: unknown }): AnyEvent {
+    return this.#tx.emit(type, data, options);
+  }
+
+  stream(name: unknown): TransactionStream {
+    return this.#tx.stream(name);
+  }
+
+  /**
+   * Makes a subclass with these tables.
+   *
+   * @param names tables that can be written
+   * @param derived tables of projections, which can only be read
+   */
+  static withTables(names: readonly string[], derived: readonly string[]): typeof AsyncFacade {
+    class StoreTransaction extends AsyncFacade {}
+    const define = (name: string, isDerived: boolean): unknown =>
+      Object.defineProperty(StoreTransaction.prototype, name, {
+        get(this: AsyncFacade): UntypedTableReader {
+          return this.#tx.table(name, isDerived);
+        },
+        enumerable: true,
+      });
+    for (const name of names) define(name, false);
+    for (const name of derived) define(name, true);
+    return StoreTransaction;
+  }
+}

@@ -1,0 +1,254 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { compareKeys, isKeyPart, type Key } from '../../codecs/keys/key.js';
+import { prefixInterval } from '../../codecs/keys/key-range.js';
+import type { Explanation } from '../../projections/queries/explain.js';
+import { ScanIterator, type RowIterator, type ScanPlan } from '../../projections/queries/scan-iterator.js';
+import { UntypedTableReader } from '../../projections/queries/table-reader.js';
+import type { References } from '../references/references.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import { MergedIterator } from './merged-iterator.js';
+import { checkWrittenRow } from '../references/check-references.js';
+import { deleteReferrers } from '../references/delete-referrers.js';
+import { loadReferenced, loadReferrers, type ReferenceContext } from './load-references.js';
+import type { Mark, OwnTable } from './own-writes.js';
+
+/** What a table of an asynchronous transaction needs of it. */
+export interface AsyncTableContext extends ReferenceContext {
+  /** The part of a table that the transaction has written, if any. */
+  writtenTable(name: string): OwnTable | undefined;
+}
+
+type Arguments = readonly [unknown?, unknown?];
+
+const ALL_WRITES = { version: Infinity, savepoint: Infinity };
+
+/**
+ * A table as the body of `transactAsync` sees it: the state at its begin, with its own writes over it. Statements run
+ * on the own writes. What they depend on is copied there before, and recorded as read.
+ */
+export class AsyncTable extends UntypedTableReader {
+  readonly #context: AsyncTableContext;
+  #written: OwnTable | undefined;
+
+  constructor(table: TableState, context: AsyncTableContext) {
+    super(table, context);
+    this.#context = context;
+  }
+
+  /** Statements on other tables may have written this one, too. */
+  get #own(): OwnTable | undefined {
+    return (this.#written ??= this.#context.writtenTable(this.table.name));
+  }
+
+  override get size(): number {
+    const own = this.#own;
+    return super.size + (own === undefined ? 0 : own.table.rowCountAt(Infinity) - own.copied);
+  }
+
+  override get(key: unknown): Row | undefined {
+    const found = super.get(key);
+    if (this.#own === undefined) return found;
+    const slot = this.#own.table.slotOf(this.table.toPrimaryKey(key));
+    return slot < 0 ? found : this.#own.table.rows.at(slot);
+  }
+
+  override find(name: string, ...key: readonly unknown[]): Row | undefined {
+    const found = super.find(name, ...key);
+    return this.#own === undefined ? found : this.first(name, { prefix: key });
+  }
+
+  override scan(...args: Arguments): Iterable<Row> {
+    const own = this.#own;
+    if (own === undefined) return super.scan(...args);
+    const plan = this.planFor(args, {});
+    // Later writes are not visible to the scan, as in any transaction.
+    const version = own.all.engine.captureVersion();
+    const { savepoint } = own.all.engine;
+    return { [Symbol.iterator]: () => this.#merge(own, plan, true, { version, savepoint }) };
+  }
+
+  override explain(...args: Arguments): Explanation {
+    const viewed = super.explain(...args);
+    if (this.#own === undefined) return viewed;
+    const own = this.#own.writer.explain(...args);
+    const entries = viewed.entries + own.entries;
+    const tableRows = this.size;
+    const readable = Math.min(entries + viewed.past + own.past, tableRows);
+    const rowsMax = viewed.filter ? readable : Math.min(readable, viewed.limit ?? Infinity);
+    return { ...viewed, entries, past: viewed.past + own.past, exact: false, tableRows, rowsMax };
+  }
+
+  insert(row: unknown): Row {
+    return this.#write(this.#keyIn(row), true, {
+      first: (own) => own.writer.insert(row),
+      again: (own, stored) => own.writer.insert(stored),
+    });
+  }
+
+  put(row: unknown): Row {
+    return this.#write(this.#keyIn(row), false, {
+      first: (own) => own.writer.put(row),
+      again: (own, stored) => own.writer.put(stored),
+    });
+  }
+
+  update(key: unknown, change: unknown): Row {
+    this.context.assertOpen();
+    return this.#write(this.table.toPrimaryKey(key), true, {
+      first: (own) => own.writer.update(key, change),
+      again: (own, stored) => own.writer.put(stored),
+    });
+  }
+
+  delete(key: unknown): boolean {
+    if (this.get(key) === undefined) return false;
+    const own = this.#ownTable();
+    const parts = this.table.toPrimaryKey(key);
+    this.#load(own, parts);
+    const mark = own.all.mark();
+    own.all.run(() => own.writer.delete(key));
+    this.#recordDeletion(own, [parts], mark);
+    return true;
+  }
+
+  deleteRange(...args: Arguments): number {
+    const rows = [...this.pass(this.planFor(args, {}))];
+    if (rows.length === 0) return 0;
+    const own = this.#ownTable();
+    for (const row of rows) own.all.load(own, row);
+    const mark = own.all.mark();
+    const count = own.all.run(() => own.writer.deleteRange(...args));
+    const keys = rows.map((row) => this.table.keyOf(row));
+    this.#recordDeletion(own, keys, mark);
+    return count;
+  }
+
+  protected override pass(plan: ScanPlan): RowIterator {
+    return this.#own === undefined ? super.pass(plan) : this.#merge(this.#own, plan, true);
+  }
+
+  protected override iterate(plan: ScanPlan): RowIterator {
+    return this.#own === undefined ? super.iterate(plan) : this.#merge(this.#own, plan, false);
+  }
+
+  /** @param seen says which of the own writes to include */
+  #merge(own: OwnTable, plan: ScanPlan, isRecorded: boolean, seen = ALL_WRITES): RowIterator {
+    const { version, savepoint } = seen;
+    const { engine, hidden } = own.all;
+    const viewed: ScanPlan = { ...plan, limit: Infinity, filter: undefined };
+    const index = own.table.registry.find(plan.index.plan.name, Infinity);
+    const rows = new ScanIterator({ ...viewed, interval: hidden.narrow(plan, savepoint) });
+    if (isRecorded) this.#context.readSet.addScan(viewed, rows);
+    const written = new ScanIterator({ ...viewed, table: own.table, index, version });
+    let isAtStart = true;
+    return new MergedIterator(plan, rows, written, (row) => {
+      const isHidden = own.has(this.table.keyOf(row), version);
+      isAtStart &&= isHidden;
+      if (isAtStart) hidden.record(plan, rows.lastKey!, engine.savepoint);
+      return isHidden;
+    });
+  }
+
+  /**
+   * Runs a statement that stores a row.
+   *
+   * @param key the primary key of the row, if known
+   * @param isKeyRead true if the caller learns from the statement whether there was such a row
+   * @param run `first` runs the statement; `again` repeats it with the row that it stored
+   */
+  #write(
+    key: Key | undefined,
+    isKeyRead: boolean,
+    run: { readonly first: (own: OwnTable) => Row; readonly again: (own: OwnTable, stored: Row) => Row },
+  ): Row {
+    this.context.assertOpen();
+    const own = this.#ownTable();
+    const { all } = own;
+    if (key !== undefined) this.#load(own, key, isKeyRead);
+    let before = key && own.table.rowByKey(key);
+    const mark = all.mark();
+    let row = all.run(() => run.first(own));
+    const stored = this.table.keyOf(row);
+    const others = this.#rowsWithSameKey(own, row);
+    if (key === undefined || compareKeys(key, stored) !== 0 || others.length > 0) {
+      // The statement ran without rows that it depends on. With them, it may be refused.
+      all.undoTo(mark);
+      this.#load(own, stored, isKeyRead);
+      for (const other of others) all.load(own, other);
+      before = own.table.rowByKey(stored);
+      row = all.run(() => run.again(own, row));
+    }
+    this.#followReferences(own, mark, (references) => {
+      // Unless the row was read, the commit may find it gone, and then checks even references that are the same here.
+      loadReferenced(this.#context, references, this.table.name, isKeyRead ? before : undefined, row);
+      checkWrittenRow(all.tx, own.table, before, row);
+    });
+    all.list.push({ table: this.table.name, row });
+    return row;
+  }
+
+  #recordDeletion(own: OwnTable, keys: readonly Key[], mark: Mark): void {
+    const { name } = this.table;
+    this.#followReferences(own, mark, (references) => {
+      loadReferrers(this.#context, references, name, keys);
+      deleteReferrers(own.all.tx, references, own.table, keys);
+    });
+    own.all.list.push({ table: name, row: undefined, keys });
+  }
+
+  /** Does what references demand of a statement, or undoes it. */
+  #followReferences({ all }: OwnTable, mark: Mark, follow: (references: References) => void): void {
+    const { references } = all.engine;
+    if (references === undefined) return;
+    try {
+      follow(references);
+    } catch (error) {
+      all.undoTo(mark);
+      throw error;
+    }
+  }
+
+  /** The rows of the view with the same key in a unique index that the transaction has neither written nor loaded. */
+  #rowsWithSameKey(own: OwnTable, row: Row): readonly Row[] {
+    const found: Row[] = [];
+    const { table } = this;
+    const { version, readSet } = this.#context;
+    for (const unique of own.table.registry.unique) {
+      const index = this.indexNamed(unique.plan.name);
+      for (const full of unique.keysOf(row)) {
+        const interval = prefixInterval(full.slice(0, full.length - table.definition.primaryKey.length));
+        // Another row with this key conflicts, but not a change of the row itself, which `put` does not read.
+        readSet.add(index, { low: interval.low, high: { parts: full, side: -1, isPrefix: false } });
+        readSet.add(index, { low: { parts: full, side: 1, isPrefix: false }, high: interval.high });
+        const plan = { table, index, interval, reverse: false, limit: 1, version, filter: undefined };
+        for (const other of new ScanIterator({ ...plan, context: this.context }))
+          if (!own.has(table.keyOf(other))) found.push(other);
+      }
+    }
+    return found;
+  }
+
+  /** Copies the row of a key to the own writes, unless it is there. */
+  #load(own: OwnTable, key: Key, isRead = true): void {
+    const { table } = this;
+    if (isRead) this.#context.readSet.add(table.primary, prefixInterval(key));
+    const slot = table.slotOf(key);
+    const row = slot < 0 ? undefined : table.rowAt(slot, this.context.version);
+    if (row !== undefined) own.all.load(own, row);
+  }
+
+  #ownTable(): OwnTable {
+    return (this.#written ??= this.#context.ownTable(this.table.name));
+  }
+
+  /** The primary key in a row that a caller passes; undefined if it has none, or cannot be read. */
+  #keyIn(row: unknown): Key | undefined {
+    const { primaryKey } = this.table.definition;
+    try {
+      const parts = primaryKey.map((field) => (row as Row)[field]);
+      return parts.every(isKeyPart) ? parts : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,216 @@
+import type { ScannedStream } from '../../log/archive.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { slicedPacer } from '../../platform/pacer.js';
+import { platform } from '../../platform/platform.js';
+import type { Steps } from '../../platform/steps.js';
+import { TimeSlice } from '../../platform/time-slices.js';
+import { LogMoved } from '../../log/blocks/block.js';
+import type { Feed } from '../../log/memory/feed.js';
+import type { MemoryLog } from '../../log/memory/memory-log.js';
+import type { Position } from '../../log/position.js';
+import type { ErasuresSince } from '../erasure/erasures.js';
+import { seededRandom } from '../../txn/seeded-random.js';
+import type {
+  AnyBody,
+  AnyTransactOptions,
+  TransactionRunner,
+  TransactionRunnerParts,
+} from '../../txn/transaction-runner.js';
+import type { PublicTransaction } from '../../txn/transaction.js';
+import type { AsyncFacade } from './async-facade.js';
+import { resolveOptions, type AsyncOptions } from './async-options.js';
+import { erasedReads } from './erased-reads.js';
+import { OpenAsyncTransaction } from './open-async-transaction.js';
+import { abortedError, OpenTransactions } from './open-transactions.js';
+import type { ReadConflict } from './read-conflict.js';
+
+export interface AsyncTransactionParts extends TransactionRunnerParts {
+  readonly log: MemoryLog;
+  readonly feed: Feed;
+  readonly transactions: TransactionRunner;
+  /** The default of the option of the same name. */
+  readonly pinnedBytesMax: number;
+  /** Throws if the store accepts no writes. */
+  readonly checkWritable: () => void;
+  /** Runs a read of old batches, and again if the log has changed them meanwhile. */
+  readonly readPast: <A>(work: () => Steps<A>) => Promise<A>;
+  /** Throws if `nextId` cannot take numbers at once. */
+  readonly checkSequences: () => void;
+  /**
+   * Commits a transaction with a synchronous body; returns its result, or a promise of it. Rejects with `LogMoved` if
+   * another process has written to the log first.
+   */
+  readonly transact: (body: AnyBody, options: AnyTransactOptions) => unknown;
+}
+
+export type AnyAsyncBody = (tx: AsyncFacade) => unknown;
+
+/** A call of `transactAsync`. */
+interface Call {
+  readonly body: AnyAsyncBody;
+  readonly options: AsyncOptions;
+  /** The number of batches that `nextId` has appended. */
+  taken: number;
+  /** The call's `meta` must not bring back what these have erased. */
+  readonly erased: ErasuresSince;
+  readonly scanned: Map<string, ScannedStream>;
+}
+
+type Outcome = { readonly conflict: ReadConflict } | { readonly conflict?: undefined; readonly committed: unknown };
+
+/** The longest wait before a body runs again, unless `retry.firstMs` is longer. */
+const WAIT_MAX_MS = 1000;
+
+/** The length of a slice of the time in which batches are compared with what a body has read. */
+const SLICE_MS = 5;
+
+/**
+ * Runs bodies that may await. A body reads the state at its begin, and its writes are kept aside. When it has ended,
+ * its reads are compared with the batches since. If they are up to date, a synchronous transaction repeats the writes;
+ * otherwise, the body runs again.
+ */
+export class AsyncTransactionRunner {
+  readonly #parts: AsyncTransactionParts;
+  readonly #open: OpenTransactions;
+
+  constructor(parts: AsyncTransactionParts) {
+    this.#parts = parts;
+    this.#open = new OpenTransactions(parts);
+  }
+
+  /** Implements `transactAsync`. */
+  async run(body: AnyAsyncBody, given: unknown): Promise<unknown> {
+    if (typeof body !== 'function')
+      throw new MemoirError('OptionInvalid', `the body of a transaction must be a function, got ${show(body)}`);
+    const options = resolveOptions(given, this.#parts.pinnedBytesMax);
+    const call: Call = { body, options, taken: 0, erased: this.#parts.erasures.fromNow(), scanned: new Map() };
+    const { times, firstMs } = options.retry;
+    for (let runs = 1; ; runs++) {
+      const outcome = await this.#attemptWithOldEvents(call);
+      if (outcome.conflict === undefined) return outcome.committed;
+      if (runs > times) throw outOfRuns(outcome.conflict, runs);
+      // Random waits keep transactions that conflict from meeting again: 'full jitter' in
+      // https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/
+      const longest = Math.min(firstMs * 2 ** (runs - 1), Math.max(firstMs, WAIT_MAX_MS));
+      await platform.wait(longest * seededRandom(platform.lineage())(), options.signal);
+    }
+  }
+
+  /** Runs the body again after reading old events for it. That is no conflict, and does not count as a retry. */
+  async #attemptWithOldEvents(call: Call): Promise<Outcome> {
+    for (;;) {
+      const outcome = await settled(this.#attempt(call));
+      const name = outcome.conflict?.missingStream;
+      if (name === undefined) return outcome;
+      const { signal } = call.options;
+      const pacer = slicedPacer(platform, () => {
+        if (signal?.aborted === true) throw abortedError(signal);
+      });
+      call.scanned.set(name, await this.#parts.readPast(() => this.#parts.retained.archive!.scanStream(name, pacer)));
+    }
+  }
+
+  /** Runs the body once, and commits what it has written unless something that it has read has changed. */
+  async #attempt(call: Call): Promise<Outcome> {
+    const { transactions, committer, classes, checkWritable, expirer } = this.#parts;
+    const { signal, commit } = call.options;
+    checkWritable();
+    if (signal?.aborted === true) throw abortedError(signal);
+    transactions.expire();
+    const options = { ...commit, expect: afterOwnBatches(commit.expect, call.taken) };
+    const { id, meta, isRepeated } = transactions.prepare(options);
+    if (isRepeated) return { committed: this.#parts.transact(() => undefined, { id }) };
+
+    const tx = new OpenAsyncTransaction({
+      parts: this.#parts,
+      id,
+      meta,
+      scanned: call.scanned,
+      takeId: (...given) => this.#takeId(call, ...given),
+    });
+    const stopWatching = this.#open.add(tx, call.options);
+    try {
+      const result = await tx.run(() => call.body(new classes.AsyncTransaction(tx)));
+      const check = tx.check();
+      const slice = new TimeSlice(SLICE_MS, platform);
+      let conflict: ReadConflict | undefined;
+      while (tx.failure === undefined && conflict === undefined && !check.isDone) {
+        conflict = check.step();
+        if (slice.isOver()) await slice.pause();
+      }
+      // From here to the commit there is no `await`, so that no other transaction can run.
+      transactions.expire();
+      if (tx.failure !== undefined) throw tx.failure;
+      while (conflict === undefined && !check.isDone) conflict = check.step();
+      conflict ??= check.last() ?? erasedReads(this.#parts, tx);
+      if (conflict !== undefined) return { conflict };
+      // A row that has expired meanwhile is in no batch if it could not be deleted.
+      const guard = expirer.guard(Infinity);
+      if (guard !== undefined) for (const { index, interval } of tx.readSet.reads()) guard.add(index, interval);
+      const expect = afterOwnBatches(commit.expect, call.taken);
+      const repeat = (target: PublicTransaction): unknown => {
+        tx.repeat(target);
+        return result;
+      };
+      const last = { ...commit, id, meta: call.erased().reduce((left, one) => one.meta(left), meta), expect };
+      return { committed: expirer.pauseDuring(() => this.#parts.transact(repeat, last)) };
+    } catch (error) {
+      if (tx.conflict !== undefined) return { conflict: tx.conflict };
+      // As with `transact`, the caller gets an error once the batches that the body may have read are in the log.
+      if (error !== tx.failure) await committer.waitForPending(false);
+      throw error;
+    } finally {
+      stopWatching();
+      tx.end();
+    }
+  }
+
+  /** Takes a number in a batch of its own: a number that was only promised could be given out again after a crash. */
+  #takeId(call: Call, name: string, options: unknown): number {
+    const { transactions, checkWritable, checkSequences } = this.#parts;
+    checkWritable();
+    checkSequences();
+    let id = 0;
+    transactions.append((tx) => {
+      id = tx.nextId(name, options);
+      return [];
+    }, {});
+    call.taken++;
+    return id;
+  }
+}
+
+/**
+ * Waits for the commit. If another process was first, the body runs again: it may have read batches that were reverted,
+ * also if it has thrown an error.
+ */
+async function settled(attempt: Promise<Outcome>): Promise<Outcome> {
+  try {
+    const outcome = await attempt;
+    return outcome.conflict === undefined ? { committed: await outcome.committed } : outcome;
+  } catch (error) {
+    if (!(error instanceof LogMoved)) throw error;
+    return { conflict: { what: 'another process has written to the log', fields: {} } };
+  }
+}
+
+/**
+ * Adapts an expected head to the batches of `nextId`: the head may be as many batches further, and then it is certain
+ * that there are no others.
+ */
+function afterOwnBatches(expect: unknown, taken: number): unknown {
+  if (taken === 0) return expect;
+  if (typeof expect === 'number') return expect + taken;
+  if (Array.isArray(expect)) return expect.map((one) => afterOwnBatches(one, taken));
+  const { lineage, offset } = (expect ?? {}) as Partial<Position>;
+  return offset === undefined ? expect : { lineage, offset: offset + taken };
+}
+
+function outOfRuns({ what, fields }: ReadConflict, runs: number): MemoirError {
+  return new MemoirError(
+    'Conflict',
+    `what the body had read changed before its commit, in ${runs === 1 ? 'its only run' : `each of ${runs} runs`}; ` +
+      `last, ${what}. Read less, await less, or raise retry.times`,
+    fields,
+  );
+}

@@ -1,0 +1,23 @@
+import { tablesOf, type ReadSet } from '../../projections/queries/read-set.js';
+import { erasureConflict, lastErasure, type ErasureSource } from '../../txn/metadata/erases.js';
+import type { ReadConflict } from './read-conflict.js';
+
+interface Reads {
+  /** The offset of the state that was read. */
+  readonly offset: number;
+  readonly readSet: ReadSet;
+  readonly hasReadStream: boolean;
+}
+
+/** Finds an erasure of what a transaction may have read. It changes old events without moving their streams. */
+export function erasedReads(
+  source: ErasureSource,
+  { offset, readSet, hasReadStream }: Reads,
+): ReadConflict | undefined {
+  const erased = erasureConflict(source, offset, () => tablesOf(readSet.reads()));
+  if (erased !== undefined)
+    return { what: `batch ${erased.offset} erased values from ${erased.table}`, fields: erased };
+  const last = lastErasure(source);
+  if (!hasReadStream || last <= offset) return undefined;
+  return { what: `batch ${last} erased values, which a stream may have had`, fields: { offset: last } };
+}

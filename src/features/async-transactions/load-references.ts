@@ -1,0 +1,72 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { Key } from '../../codecs/keys/key.js';
+import { prefixInterval } from '../../codecs/keys/key-range.js';
+import type { ReadContext } from '../../projections/queries/read-context.js';
+import type { ReadSet } from '../../projections/queries/read-set.js';
+import { ScanIterator } from '../../projections/queries/scan-iterator.js';
+import { isSameReference, referencedKey, referrerRange, referrers, type References } from '../references/references.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import type { OwnTable } from './own-writes.js';
+
+/** The state that an asynchronous transaction reads, and its own writes. */
+export interface ReferenceContext extends ReadContext {
+  readonly readSet: ReadSet;
+  /** A table as it was at the begin of the transaction, if read at its version. */
+  viewedTable(name: string): TableState;
+  /** The part of a table that the transaction has written; created if there is none. */
+  ownTable(name: string): OwnTable;
+}
+
+/** Copies the rows that a written row refers to. @param before the row that it replaces */
+export function loadReferenced(
+  context: ReferenceContext,
+  references: References,
+  table: string,
+  before: Row | undefined,
+  row: Row,
+): void {
+  for (const reference of references.from(table)) {
+    if (reference.deferrable || (before !== undefined && isSameReference(reference, before, row))) continue;
+    const key = referencedKey(reference, row);
+    if (key === undefined) continue;
+    const own = context.ownTable(reference.target);
+    const target = context.viewedTable(reference.target);
+    context.readSet.add(target.primary, prefixInterval(key));
+    const slot = target.slotOf(key);
+    const referenced = slot < 0 ? undefined : target.rowAt(slot, context.version);
+    if (referenced !== undefined) own.all.load(own, referenced);
+  }
+}
+
+/** Copies the rows that refer to deleted ones, and those that refer to these if they will be deleted, too. */
+export function loadReferrers(
+  context: ReferenceContext,
+  references: References,
+  table: string,
+  keys: readonly Key[],
+): void {
+  const deleted = keys.map((key) => ({ table, key }));
+  const seen = new Set<Row>();
+  for (let i = 0; i < deleted.length; i++) {
+    const { table: target, key } = deleted[i]!;
+    for (const reference of references.to(target)) {
+      const own = context.ownTable(reference.table);
+      const interval = referrerRange(reference, key);
+      if (interval === undefined || (reference.onDelete === 'restrict' && reference.deferrable)) continue;
+      const viewed = context.viewedTable(reference.table);
+      const index = viewed.registry.find(reference.index, context.offset);
+      const range = { table: viewed, index, interval, reverse: false, limit: Infinity, filter: undefined };
+      const plan = { ...range, version: context.version, context };
+      const rows = new ScanIterator(plan);
+      context.readSet.addScan(plan, rows);
+      for (const row of rows) own.all.load(own, row);
+      if (reference.onDelete !== 'cascade') continue;
+      for (const slot of referrers(own.all.engine.tables, reference, key)) {
+        const row = own.table.rows.at(slot)!;
+        if (seen.has(row)) continue;
+        seen.add(row);
+        deleted.push({ table: reference.table, key: own.table.keyOf(row) });
+      }
+    }
+  }
+}

@@ -1,0 +1,242 @@
+import type { ScannedStream } from '../../log/archive.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { ignoreRejection } from '../../platform/promises.js';
+import type { AnyEvent, Meta } from '../../log/batch.js';
+import type { MemoryLog } from '../../log/memory/memory-log.js';
+import { LoggedStream } from '../../log/streams/event-stream.js';
+import type { TableIndex } from '../../projections/indexes/table-index.js';
+import { ReadSet } from '../../projections/queries/read-set.js';
+import { UntypedTableReader } from '../../projections/queries/table-reader.js';
+import { Engine } from '../../projections/tables/engine.js';
+import type { OpenStream } from '../events/emitted-events.js';
+import { seededRandom } from '../../txn/seeded-random.js';
+import { STREAMS_TABLE, type ReadRow } from '../events/stream-state/stream-tables.js';
+import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
+import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
+import type { TransactionRunnerParts } from '../../txn/transaction-runner.js';
+import { deleteRows } from '../references/delete-referrers.js';
+import { OpenTransaction, PublicTransaction } from '../../txn/transaction.js';
+import type { AsyncTransactionMembers } from './async-facade.js';
+import { AsyncTable, type AsyncTableContext } from './async-table.js';
+import { OwnWrites, type OwnTable } from './own-writes.js';
+import { indexesOf, ReadCheck } from './read-check.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import type { ReadConflict } from './read-conflict.js';
+import { StreamReads } from './stream-reads.js';
+
+export interface AsyncTransactionStart {
+  readonly parts: TransactionRunnerParts & { readonly log: MemoryLog };
+  readonly id: string | undefined;
+  readonly meta: Meta;
+  /** The old events that earlier runs have asked for, by stream, if the log cannot be read synchronously. */
+  readonly scanned: ReadonlyMap<string, ScannedStream>;
+  /** Takes the next number of a sequence, at once and for good. */
+  readonly takeId: (name: string, options: unknown) => number;
+}
+
+/**
+ * One run of the body of `transactAsync`. It reads the state at its begin, records what it reads, and keeps its writes
+ * aside. Its body gets an `AsyncFacade`.
+ */
+export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransactionMembers {
+  readonly version: number;
+  readonly offset: number;
+  readonly lineage: string;
+  readonly filterRows: number;
+  readonly readSet: ReadSet;
+  readonly #start: AsyncTransactionStart;
+  readonly #state: Engine['tables'];
+  readonly #indexes: readonly TableIndex[];
+  readonly #streams: StreamReads;
+  /** Undefined if all that it reads is in the log, so that none of it can be reverted. */
+  readonly #reverts: number | undefined;
+  readonly #tables = new Map<string, UntypedTableReader>();
+  #own: OwnWrites | undefined;
+  #random: (() => number) | undefined;
+  /** True while the body can use it. */
+  #isOpen = true;
+  #hasEnded = false;
+  #fail: (error: MemoirError) => void = () => {};
+  /** Rejects when the transaction ends before its body does. */
+  readonly #failed: Promise<never>;
+  hasReadStream = false;
+  failure: MemoirError | undefined;
+  /** The data that has changed since it was read, if that is known before the commit. */
+  conflict: ReadConflict | undefined;
+
+  constructor(start: AsyncTransactionStart) {
+    const { engine, log, committer, metadata } = start.parts;
+    this.#start = start;
+    this.version = committer.version;
+    this.offset = committer.head;
+    this.readSet = start.parts.expirer.guard(this.version) ?? new ReadSet();
+    this.lineage = log.lineage;
+    this.filterRows = engine.filterRows;
+    this.#state = engine.tables;
+    this.#indexes = indexesOf(engine);
+    this.#reverts = committer.head > log.head ? committer.reverts : undefined;
+    // Looked up each time: after a snapshot, the next event replaces the map.
+    const streams = { get: (stream: string) => metadata.streams.get(stream) };
+    this.#streams = new StreamReads(log, committer, streams, this.offset, (conflict) => {
+      throw this.giveUp(conflict);
+    });
+    this.#failed = new Promise((_, reject) => {
+      this.#fail = reject;
+    });
+    ignoreRejection(this.#failed);
+  }
+
+  snapshotVersion(): number {
+    return this.version;
+  }
+
+  assertOpen(): void {
+    if (this.#isOpen) return;
+    throw (
+      this.failure ?? new MemoirError('TransactionEnded', 'the transaction has ended: use `tx` only inside its body')
+    );
+  }
+
+  /** Ends the transaction with an error, even while its body waits. Returns the error. */
+  fail(error: MemoirError): MemoirError {
+    if (this.#hasEnded || this.failure !== undefined) return error;
+    this.#isOpen = false;
+    this.failure = error;
+    this.#fail(error);
+    return error;
+  }
+
+  /** Ends this run, because its commit would fail. Returns the error that its body gets. */
+  giveUp(conflict: ReadConflict): MemoirError {
+    this.conflict ??= conflict;
+    const message = `${conflict.what} after the body had begun, so this run ends, and the body runs again`;
+    return this.fail(new MemoirError('Conflict', message, conflict.fields));
+  }
+
+  /** Waits for the body, or for the end of the transaction if that comes first. */
+  async run(body: () => unknown): Promise<unknown> {
+    const running = new Promise((resolve) => {
+      resolve(body());
+    });
+    const result = await Promise.race([running, this.#failed]);
+    this.#isOpen = false;
+    const aborted = this.#own?.tx.abortReason;
+    if (aborted !== undefined) throw aborted;
+    return result;
+  }
+
+  check(): ReadCheck {
+    const { engine, committer, changedKeys } = this.#start.parts;
+    const { readSet: reads, offset } = this;
+    const reverts = this.#reverts ?? committer.reverts;
+    return new ReadCheck({
+      engine,
+      committer,
+      changedKeys,
+      reads,
+      offset,
+      reverts,
+      streams: this.#streams,
+      indexes: this.#indexes,
+    });
+  }
+
+  /** Repeats all that was written in another transaction. */
+  repeat(target: PublicTransaction): void {
+    if (this.#own === undefined) return;
+    const open = PublicTransaction.openOf(target);
+    const tables = target as unknown as Readonly<Record<string, UntypedTableWriter>>;
+    for (const write of this.#own.list) {
+      const table = tables[write.table]!;
+      if (write.row !== undefined) table.put(write.row);
+      else deleteRows(open, open.engine.tables.get(write.table)!, write.keys);
+    }
+    for (const { type, data, stream } of this.#own.tx.events ?? [])
+      open.emitted.emit(type, data, { stream }, 'normalize');
+    for (const [stream, before] of this.#own.tx.truncations ?? []) target.stream(stream).truncate(before);
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.#isOpen = false;
+    this.#own?.end();
+  }
+
+  table(name: string, isDerived: boolean): UntypedTableReader {
+    let table = this.#tables.get(name);
+    if (table === undefined) {
+      const state = this.#state.get(name)!;
+      table = isDerived ? new UntypedTableReader(state, this) : new AsyncTable(state, this);
+      this.#tables.set(name, table);
+    }
+    return table;
+  }
+
+  viewedTable(name: string): TableState {
+    return this.#state.get(name)!;
+  }
+
+  writtenTable(name: string): OwnTable | undefined {
+    return this.#own?.find(name);
+  }
+
+  ownTable(name: string): OwnTable {
+    return this.#ownWrites().table(name);
+  }
+
+  nextId(name: string, options?: unknown): number {
+    this.assertOpen();
+    return this.#start.takeId(name, options);
+  }
+
+  random(): number {
+    this.assertOpen();
+    this.#random ??= seededRandom(platform.lineage());
+    return this.#random();
+  }
+
+  emit(type: unknown, data: unknown, options?: { readonly stream?: unknown }): AnyEvent {
+    this.assertOpen();
+    return this.#ownWrites().tx.emitted.emit(type, data, options);
+  }
+
+  stream(name: unknown): TransactionStream {
+    this.assertOpen();
+    this.hasReadStream = true;
+    return this.#ownWrites().tx.stream(name);
+  }
+
+  /** If the log cannot be read synchronously, a run that needs old events ends, and the next one gets them. */
+  #withOldEvents(stream: LoggedStream): LoggedStream {
+    const { name } = stream;
+    const onMissing = (): never => {
+      const what = `old events of the stream ${show(name)} were needed`;
+      throw this.giveUp({ what, fields: { stream: name }, missingStream: name });
+    };
+    LoggedStream.useScan(stream, { found: this.#start.scanned.get(name), onMissing });
+    return stream;
+  }
+
+  #ownWrites(): OwnWrites {
+    return (this.#own ??= this.#createOwnWrites());
+  }
+
+  #createOwnWrites(): OwnWrites {
+    const { parts, id, meta } = this.#start;
+    const { engine, limits, events: definitions, streamState, development, clock, committer } = parts;
+    const own = new Engine(new Map());
+    own.references = engine.references;
+    own.begin();
+    const rows: ReadRow = (name, key) => this.table(name, true).get(name === STREAMS_TABLE ? key[0] : key);
+    const openStream: OpenStream = (...given) => this.#withOldEvents(parts.openStream(...given));
+    const events = { definitions, openStream, streamState, rows, metadata: { streams: this.#streams } };
+    const at = Math.max(Math.trunc(clock()), committer.lastAt);
+    const { lineage, offset } = this;
+    const labels = { lineage, offset: offset + 1, at, id, meta };
+    const tx = new OpenTransaction({ engine: own, limits, sequences: new Map(), events, development, ...labels });
+    // `AsyncTable` follows references itself, because it must first load the rows at their other ends.
+    tx.referenceChecks = 'none';
+    return new OwnWrites(own, tx, engine.definitionsAt(this.offset));
+  }
+}

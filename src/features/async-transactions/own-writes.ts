@@ -1,0 +1,125 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import type { Key } from '../../codecs/keys/key.js';
+import type { Engine } from '../../projections/tables/engine.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import { HiddenRanges } from './hidden-ranges.js';
+
+/** The effect of a statement: a row to store, or the keys of those to delete. */
+export type Write =
+  | { readonly table: string; readonly row: Row }
+  | { readonly table: string; readonly row: undefined; readonly keys: readonly Key[] };
+
+/** How far a transaction had come, to return to. */
+export interface Mark {
+  readonly savepoint: number;
+  readonly bytes: number;
+  readonly changes: number;
+  readonly loads: number;
+  readonly writes: number;
+}
+
+/** The part of a table that a transaction has written. */
+export class OwnTable {
+  /** The number of its rows that were copied from the view. */
+  copied = 0;
+
+  constructor(
+    readonly all: OwnWrites,
+    readonly table: TableState,
+    readonly writer: UntypedTableWriter,
+  ) {}
+
+  /** True if the transaction had written, or loaded, the row of this key by a version of its engine. */
+  has(key: Key, version = Infinity): boolean {
+    const slot = this.table.slotOf(key);
+    if (slot < 0) return false;
+    for (const [since] of this.table.versionsOf(slot)) return since <= version;
+    return false;
+  }
+}
+
+/**
+ * What a transaction has written and not committed, in an engine of its own. Besides rows that it has written, the
+ * engine has copies of those that its statements need: the row that an `update` changes, or one with the same unique
+ * key. So the statements are those of any transaction.
+ */
+export class OwnWrites {
+  readonly #tables = new Map<string, OwnTable>();
+  /** The tables of the rows that were copied from the view, in order. */
+  readonly #loads: OwnTable[] = [];
+  /** The effects of all statements, in order, to repeat them at the commit. */
+  readonly list: Write[] = [];
+  readonly hidden = new HiddenRanges();
+
+  /**
+   * @param tx a transaction on an engine without tables: each is added when it is needed
+   * @param definitions the tables of the store
+   */
+  constructor(
+    readonly engine: Engine,
+    readonly tx: OpenTransaction,
+    readonly definitions: ReadonlyMap<string, TableDefinition>,
+  ) {}
+
+  find(name: string): OwnTable | undefined {
+    return this.#tables.get(name);
+  }
+
+  table(name: string): OwnTable {
+    let own = this.#tables.get(name);
+    if (own === undefined) {
+      this.engine.addTable(name, this.definitions.get(name)!);
+      own = new OwnTable(this, this.engine.tables.get(name)!, this.tx.writer(name));
+      this.#tables.set(name, own);
+    }
+    return own;
+  }
+
+  /** Copies a row of the view that the transaction has not written yet. */
+  load(own: OwnTable, row: Row): void {
+    const { table } = own;
+    const key = table.keyOf(row);
+    if (table.slotOf(key) >= 0) return;
+    table.prepare(row);
+    this.engine.put(table, key, -1, row);
+    this.#loads.push(own);
+    own.copied++;
+  }
+
+  mark(): Mark {
+    const { bytes, changes } = this.tx;
+    const { savepoint } = this.engine;
+    return { savepoint, bytes, changes, loads: this.#loads.length, writes: this.list.length };
+  }
+
+  undoTo(mark: Mark): void {
+    this.engine.rollback(mark.savepoint);
+    [this.tx.bytes, this.tx.changes] = [mark.bytes, mark.changes];
+    this.#forgetSince(mark);
+  }
+
+  /** Runs a statement. If it fails, it has undone itself and the statements within it, which are then forgotten. */
+  run<A>(statement: () => A): A {
+    const mark = this.mark();
+    try {
+      return statement();
+    } catch (error) {
+      this.#forgetSince(mark);
+      throw error;
+    }
+  }
+
+  end(): void {
+    this.tx.end();
+    this.engine.endTransaction();
+  }
+
+  #forgetSince({ savepoint, loads, writes }: Mark): void {
+    this.hidden.forgetAfter(savepoint);
+    this.list.length = writes;
+    while (this.#loads.length > loads) this.#loads.pop()!.copied--;
+  }
+}

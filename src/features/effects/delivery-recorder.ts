@@ -1,0 +1,99 @@
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { DELIVERIES_TABLE } from './outbox-tables.js';
+import type { OutboxWriter } from './outbox-writer.js';
+
+/** The result of a delivery that is over, or was given up. */
+export interface DeliveryOutcome {
+  readonly key: string;
+  /** Undefined if it was successful. The text of the error is made when it is written, without what is erased then. */
+  readonly parked: { readonly attempts: number; readonly error: () => string } | undefined;
+}
+
+export interface DeliveryRecorderParts {
+  readonly effect: string;
+  readonly writer: OutboxWriter;
+  /** False if another process runs the effect now. It repeats what this one could not record. */
+  readonly isActive: () => boolean;
+  readonly onError: (error: unknown) => void;
+}
+
+/** The waits before the outcomes are written again if the log did not take them, in ms. */
+const FIRST_WAIT_MS = 100;
+const WAIT_MS_MAX = 10_000;
+
+/**
+ * Writes the outcomes of deliveries to the outbox. Those that end while a batch is being written share the next one.
+ */
+export class DeliveryRecorder {
+  readonly #parts: DeliveryRecorderParts;
+  readonly #closing = new AbortController();
+  #isStopped = false;
+  readonly #waiting: { readonly outcome: DeliveryOutcome; readonly resolve: (isRecorded: boolean) => void }[] = [];
+  #isWriting = false;
+
+  constructor(parts: DeliveryRecorderParts) {
+    this.#parts = parts;
+  }
+
+  /** Resolves when the outcome is in the log, or with false if it will not be written here. */
+  async record(outcome: DeliveryOutcome): Promise<boolean> {
+    const recorded = new Promise<boolean>((resolve) => void this.#waiting.push({ outcome, resolve }));
+    if (!this.#isWriting) void this.#write();
+    return recorded;
+  }
+
+  /** From now on, outcomes that the log does not take are not written again. */
+  finish(): void {
+    this.#closing.abort();
+  }
+
+  /** From now on, no outcomes are written. */
+  stop(): void {
+    this.#isStopped = true;
+    this.finish();
+  }
+
+  async #write(): Promise<void> {
+    this.#isWriting = true;
+    // Deliveries that end in the same turn share a batch.
+    await Promise.resolve();
+    while (this.#waiting.length > 0) {
+      const group = this.#waiting.splice(0);
+      const isRecorded = await this.#commit(group.map(({ outcome }) => outcome));
+      for (const { resolve } of group) resolve(isRecorded);
+    }
+    this.#isWriting = false;
+  }
+
+  async #commit(outcomes: readonly DeliveryOutcome[]): Promise<boolean> {
+    const { effect, writer, isActive, onError } = this.#parts;
+    let isReported = false;
+    for (let waitMs = FIRST_WAIT_MS; !this.#isStopped && isActive(); waitMs = Math.min(2 * waitMs, WAIT_MS_MAX)) {
+      try {
+        await writer.commit(effect, (tx) => {
+          const deliveries = tx.writer(DELIVERIES_TABLE);
+          for (const { key, parked } of outcomes) {
+            if (parked === undefined) deliveries.delete(key);
+            else if (deliveries.has(key))
+              deliveries.update(key, { parked: { at: tx.at, attempts: parked.attempts, error: parked.error() } });
+          }
+        });
+        return true;
+      } catch (error) {
+        if (this.#closing.signal.aborted) {
+          // Without the outcome, the delivery is repeated when the store is open again, with the same key.
+          onError(error);
+          return false;
+        }
+        await platform.wait(waitMs, this.#closing.signal);
+        // A restore aborts what is pending, and the log reports its own failures at the next attempt.
+        const isHarmless = error instanceof MemoirError && error.code === 'Aborted';
+        if (isReported || isHarmless || !isActive()) continue;
+        isReported = true;
+        onError(error);
+      }
+    }
+    return false;
+  }
+}

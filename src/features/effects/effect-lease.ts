@@ -1,0 +1,127 @@
+import type { BlockLog } from '../../log/blocks/block-log.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { EFFECTS_TABLE } from './outbox-tables.js';
+import type { OutboxReader } from './outbox-reader.js';
+import type { OutboxWriter } from './outbox-writer.js';
+
+/** Checks of the process that runs an effect, within the time after which another one takes over. */
+const CHECKS = 6;
+
+export interface EffectLeaseParts {
+  readonly log: BlockLog;
+  readonly takeoverMs: number;
+  readonly reader: OutboxReader;
+  readonly writer: OutboxWriter;
+}
+
+/** The last sign of life of the process that runs an effect. */
+interface Sign {
+  readonly text: string;
+  /** The number of checks that have found the same one since. */
+  readonly silentChecks: number;
+}
+
+/**
+ * Decides which process runs an effect if all of them write to the log. The table of effects names it, so the order of
+ * the log decides between processes that claim an effect at the same time. It sends heartbeats, which are not part of
+ * the log. If it closes or falls silent, another process takes over.
+ */
+export class EffectLease {
+  readonly #parts: EffectLeaseParts;
+  readonly #closed = new AbortController();
+  /** By effect. */
+  readonly #signs = new Map<string, Sign>();
+  #watching: Promise<void> = Promise.resolve();
+
+  constructor(parts: EffectLeaseParts) {
+    this.#parts = parts;
+  }
+
+  start(): void {
+    this.#watching = this.#watch();
+  }
+
+  /** Ends without a message to the others. */
+  stop(): void {
+    this.#closed.abort();
+  }
+
+  /** Lets other processes take over at once. */
+  async close(): Promise<void> {
+    this.stop();
+    await this.#watching;
+    const { log } = this.#parts;
+    const held = this.#held;
+    if (held.length === 0) return;
+    try {
+      for (const effect of held) await this.#pass(effect, log.process, undefined);
+      await log.endHeartbeat(log.process);
+    } catch {
+      // They find out by themselves.
+    }
+  }
+
+  get #effects(): readonly string[] {
+    return this.#parts.reader.outbox.effects.map(({ name }) => name);
+  }
+
+  get #held(): readonly string[] {
+    const { reader, log } = this.#parts;
+    return this.#effects.filter((effect) => reader.rowOf(effect)?.runner === log.process);
+  }
+
+  /** A method, so that the compiler does not assume that it is unchanged after an await. */
+  #isClosed(): boolean {
+    return this.#closed.signal.aborted;
+  }
+
+  async #watch(): Promise<void> {
+    const { log, takeoverMs } = this.#parts;
+    const checkMs = takeoverMs / CHECKS;
+    while (!this.#isClosed()) {
+      const before = platform.elapsed();
+      try {
+        if (this.#held.length > 0) await log.sendHeartbeat(log.process);
+        for (const effect of this.#effects) await this.#check(effect);
+      } catch (error) {
+        // The database does not answer, so the other process may be alive.
+        this.#signs.clear();
+        const isOvertaken = error instanceof MemoirError && error.code === 'Conflict';
+        if (!isOvertaken && !this.#isClosed()) log.report(error);
+      }
+      await platform.wait(checkMs, this.#closed.signal);
+      // After a pause of this process, what it saw before says nothing.
+      if (platform.elapsed() - before > 4 * checkMs) this.#signs.clear();
+    }
+  }
+
+  async #check(effect: string): Promise<void> {
+    const { reader, log } = this.#parts;
+    const row = reader.rowOf(effect);
+    // An effect without a row has nothing to do yet.
+    if (row === undefined || row.runner === log.process) return;
+    const { runner } = row;
+    if (runner !== undefined) {
+      const text = `${runner} ${await log.readHeartbeat(runner)}`;
+      const last = this.#signs.get(effect);
+      const silentChecks = last?.text === text ? last.silentChecks + 1 : 0;
+      this.#signs.set(effect, { text, silentChecks });
+      if (silentChecks < CHECKS) return;
+    }
+    await this.#pass(effect, runner, log.process);
+    this.#signs.delete(effect);
+    // It does no harm if it stays.
+    if (runner !== undefined) await log.endHeartbeat(runner);
+  }
+
+  /** Makes another process run an effect, unless that has changed meanwhile. */
+  async #pass(effect: string, from: string | undefined, to: string | undefined): Promise<void> {
+    await this.#parts.writer.commit(effect, (tx) => {
+      const effects = tx.writer(EFFECTS_TABLE);
+      const row = effects.getOrThrow(effect);
+      if (row['runner'] !== from) throw new MemoirError('Conflict', `another process runs ${effect}`);
+      effects.update(effect, { runner: to });
+    });
+  }
+}

@@ -1,0 +1,207 @@
+import { cloneData } from '../../codecs/values/plain-data.js';
+import { messageOf } from '../../platform/error-message.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { refusePromise } from '../../platform/promises.js';
+import type { AnyEvent } from '../../log/batch.js';
+import type { EffectDefinition } from './effect.js';
+import { storedEvent } from './stored-event.js';
+import type { Erasures, ErasuresSince } from '../erasure/erasures.js';
+import { seededRandom } from '../../txn/seeded-random.js';
+import type { DeliveryQueue, QueuedDelivery } from './delivery-queue.js';
+import type { DeliveryRecorder } from './delivery-recorder.js';
+import type { OutboxReader } from './outbox-reader.js';
+import { RetrySchedule } from './retry-schedule.js';
+
+export interface EffectRunnerParts {
+  readonly definition: EffectDefinition;
+  readonly reader: OutboxReader;
+  readonly recorder: DeliveryRecorder;
+  readonly erasures: Erasures;
+  /** Whether this process may begin deliveries. */
+  readonly mayRun: () => boolean;
+  readonly onError: (error: unknown) => void;
+  /** Called when a delivery has ended. */
+  readonly onEnd: () => void;
+}
+
+/** An attempt that is running. */
+interface Run {
+  readonly key: string;
+  /** Undefined if the store was restored to a state that does not have it. */
+  delivery: QueuedDelivery | undefined;
+  readonly stopping: AbortController;
+  ended: Promise<void>;
+}
+
+/** Why an attempt failed. */
+interface Failure {
+  readonly error: unknown;
+  /** True if it would fail again, whatever the receiver does. */
+  readonly isFinal: boolean;
+}
+
+/** The longest error message that is stored. */
+const ERROR_LENGTH_MAX = 1000;
+
+/** Calls the handlers of one effect. */
+export class EffectRunner {
+  readonly #parts: EffectRunnerParts;
+  readonly #runs = new Set<Run>();
+  readonly #retries = new RetrySchedule((delivery) => this.#release(delivery));
+  #isScheduled = false;
+
+  constructor(parts: EffectRunnerParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Begins what is due in another turn of the event loop: not inside the transaction that made it due, and not before
+   * the program has the store that it opens, which its handlers may use. Other work gets turns in between.
+   */
+  wake(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    void this.#beginLater();
+  }
+
+  /** Must be called after the state of the store was replaced. */
+  reset(): void {
+    const { reader, definition } = this.#parts;
+    for (const run of this.#runs) run.delivery = run.delivery && this.#queue.retake(run.delivery);
+    this.#retries.replace((delivery) => this.#queue.retake(delivery));
+    if (reader.formerLog(definition.name) !== undefined) this.stop();
+    this.wake();
+  }
+
+  /** Ends the waits between attempts. Resolves when no handler is running. */
+  async finish(): Promise<void> {
+    this.#retries.end();
+    await Promise.all(Array.from(this.#runs, ({ ended }) => ended));
+  }
+
+  /** Tells all handlers to stop, and ends the waits. */
+  stop(): void {
+    this.#retries.end();
+    for (const { stopping } of this.#runs) stopping.abort();
+  }
+
+  /** Tells handlers to stop whose deliveries have lost erased values. They are called again without these. */
+  stopErased(keys: ReadonlySet<unknown>): void {
+    for (const { key, stopping } of this.#runs) if (keys.has(key)) stopping.abort();
+  }
+
+  get #queue(): DeliveryQueue {
+    return this.#parts.reader.queueOf(this.#parts.definition.name);
+  }
+
+  async #beginLater(): Promise<void> {
+    await platform.pause();
+    this.#isScheduled = false;
+    this.#begin();
+  }
+
+  #begin(): void {
+    const { definition, mayRun } = this.#parts;
+    while (this.#runs.size < definition.concurrency && mayRun()) {
+      const delivery = this.#queue.take();
+      if (delivery === undefined) return;
+      const { key } = delivery;
+      const run: Run = { key, delivery, stopping: new AbortController(), ended: Promise.resolve() };
+      this.#runs.add(run);
+      run.ended = this.#run(run);
+    }
+  }
+
+  async #run(run: Run): Promise<void> {
+    const { recorder, mayRun } = this.#parts;
+    const attempt = run.delivery!.attempts + 1;
+    const erased = this.#parts.erasures.fromNow();
+    const failure = await this.#attempt(run, attempt);
+    let waitMs: number | undefined;
+    if (failure === undefined) await recorder.record({ key: run.key, parked: undefined });
+    else if (!run.stopping.signal.aborted) {
+      if (run.delivery !== undefined) run.delivery.attempts = attempt;
+      if (!this.#canRetry(failure, attempt)) await this.#park(run.key, failure, attempt, erased);
+      // If there will be no other attempt here, the store need not wait to close.
+      else if (mayRun()) waitMs = this.#waitAfter(attempt);
+    }
+    this.#runs.delete(run);
+    const { delivery } = run;
+    if (delivery === undefined || waitMs === undefined) return this.#release(delivery);
+    this.#retries.add(delivery, waitMs);
+    this.wake();
+  }
+
+  /** Lets the next delivery of the stream run, or this one again. */
+  #release(delivery: QueuedDelivery | undefined): void {
+    if (delivery !== undefined) this.#queue.release(delivery);
+    this.wake();
+    this.#parts.onEnd();
+  }
+
+  /** Calls the handler once. */
+  async #attempt({ key, stopping: { signal } }: Run, attempt: number): Promise<Failure | undefined> {
+    const { definition, reader } = this.#parts;
+    const row = reader.delivery(key);
+    // It was skipped.
+    if (row === undefined) return undefined;
+    let event: AnyEvent;
+    try {
+      event = storedEvent(reader.outbox.events, row);
+      if (!definition.handlers.has(event.type))
+        throw new MemoirError('EventUnknown', `the effect ${definition.name} no longer handles ${event.type}`);
+    } catch (error) {
+      return { error, isFinal: true };
+    }
+    try {
+      const { at, meta } = row;
+      await definition.handlers.get(event.type)!(event, { key, signal, attempt, at, meta: cloneData(meta) });
+      return undefined;
+    } catch (error) {
+      return { error, isFinal: false };
+    }
+  }
+
+  #canRetry({ error, isFinal }: Failure, attempt: number): boolean {
+    const { definition, onError } = this.#parts;
+    const { times, when } = definition.retry;
+    if (isFinal || attempt > times) return false;
+    try {
+      const answer: unknown = when(error);
+      refusePromise('retry.when', answer);
+      return answer !== false;
+    } catch (thrown) {
+      onError(thrown);
+      return true;
+    }
+  }
+
+  /** The wait before the next attempt, in ms. */
+  #waitAfter(attempt: number): number {
+    const { firstMs, maxMs } = this.#parts.definition.retry;
+    // At least half of the time, so that a receiver that is down gets a rest: 'equal jitter' in
+    // https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/
+    const random = seededRandom(platform.lineage())();
+    return Math.min(firstMs * 2 ** (attempt - 1), maxMs) * (0.5 + random / 2);
+  }
+
+  async #park(key: string, { error }: Failure, attempts: number, erased: ErasuresSince): Promise<void> {
+    const { definition, recorder, onError } = this.#parts;
+    const { name } = definition;
+    const message = messageOf(error);
+    const text = (): string =>
+      erased()
+        .reduce((left, one) => one.text(left), message)
+        .slice(0, ERROR_LENGTH_MAX)
+        .toWellFormed();
+    // Otherwise, it is due again when the store is next open.
+    if (!(await recorder.record({ key, parked: { attempts, error: text } }))) return;
+    const times = attempts === 1 ? 'its only attempt' : `${attempts} attempts`;
+    const what = `the effect ${name} has parked a delivery after ${times}: ${text()}`;
+    const fields = { reason: 'EffectFailed', id: key, cause: error } as const;
+    onError(
+      new MemoirError('ProjectionFailed', `${what}. Call store.effects.retry or skip with its key, ${key}`, fields),
+    );
+  }
+}

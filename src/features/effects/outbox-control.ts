@@ -1,0 +1,93 @@
+import { cloneData } from '../../codecs/values/plain-data.js';
+import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import type { UntypedTableReader } from '../../projections/queries/table-reader.js';
+import { DELIVERIES_TABLE, EFFECTS_TABLE, type DeliveryRow } from './outbox-tables.js';
+import type { Delivery, StoreEffects } from './control-types.js';
+import type { OutboxReader } from './outbox-reader.js';
+import type { OutboxWriter } from './outbox-writer.js';
+
+export interface OutboxControlParts {
+  readonly reader: OutboxReader;
+  readonly writer: OutboxWriter;
+  /** Resolves when nothing is due. */
+  readonly idle: () => Promise<void>;
+}
+
+/** Implements `store.effects`. */
+export class OutboxControl implements StoreEffects {
+  readonly #parts: OutboxControlParts;
+
+  constructor(parts: OutboxControlParts) {
+    this.#parts = parts;
+  }
+
+  due(effect?: string): readonly Delivery[] {
+    return this.#list('inOrder', effect).filter(({ parked }) => parked === undefined);
+  }
+
+  parked(effect?: string): readonly Delivery[] {
+    return this.#list('parked', effect);
+  }
+
+  async retry(key: string): Promise<void> {
+    const { effect, parked } = this.#deliveryOf(key);
+    if (parked === undefined) throw invalid(`the delivery ${show(key)} is not parked, so it is tried again by itself`);
+    await this.#parts.writer.commit(effect, (tx) => {
+      const deliveries = tx.writer(DELIVERIES_TABLE);
+      if (deliveries.has(key)) deliveries.update(key, { parked: undefined });
+    });
+  }
+
+  async skip(key: string): Promise<void> {
+    const { effect } = this.#deliveryOf(key);
+    await this.#parts.writer.commit(effect, (tx) => void tx.writer(DELIVERIES_TABLE).delete(key));
+  }
+
+  async resume(effect: string, options: Parameters<StoreEffects['resume']>[1]): Promise<void> {
+    checkOptions('resume', options, ['from']);
+    const from = startTime(options.from);
+    const former = this.#parts.reader.formerLog(effect);
+    if (former === undefined) throw invalid(`the effect ${show(effect)} is not waiting: it goes on by itself`);
+    await this.#parts.writer.commit(effect, (tx) => {
+      tx.writer(EFFECTS_TABLE).update(effect, { lineage: tx.lineage });
+      const deliveries = tx.writer(DELIVERIES_TABLE);
+      const older = rowsOf(deliveries, 'inOrder', effect).filter(({ at, parked }) => parked === undefined && at < from);
+      for (const { key } of older) deliveries.delete(key);
+    });
+  }
+
+  async idle(): Promise<void> {
+    return this.#parts.idle();
+  }
+
+  #list(index: string, effect: string | undefined): readonly Delivery[] {
+    return this.#parts.reader.read(DELIVERIES_TABLE, (rows) => rowsOf(rows, index, effect).map(deliveryOf));
+  }
+
+  #deliveryOf(key: string): DeliveryRow {
+    const row = typeof key === 'string' ? this.#parts.reader.delivery(key) : undefined;
+    if (row === undefined) throw invalid(`there is no delivery ${show(key)}: it is over, or was skipped`);
+    return row;
+  }
+}
+
+function rowsOf(rows: UntypedTableReader, index: string, effect: string | undefined): readonly DeliveryRow[] {
+  const range = effect === undefined ? {} : { prefix: [effect] };
+  return [...(rows.scan(index, range) as Iterable<DeliveryRow>)];
+}
+
+function deliveryOf({ key, effect, type, data, stream, position, at, meta, parked }: DeliveryRow): Delivery {
+  return cloneData({ key, effect, event: { type, data, stream, position }, at, meta, parked });
+}
+
+/** The time of the oldest event to deliver. */
+function startTime(from: unknown): number {
+  if (from === 'earliest') return -Infinity;
+  if (from === 'latest') return Infinity;
+  if (from instanceof Date && !Number.isNaN(from.getTime())) return from.getTime();
+  throw invalid(`from must be 'earliest', 'latest' or a Date, got ${show(from)}`);
+}
+
+function invalid(message: string): MemoirError {
+  return new MemoirError('OptionInvalid', message);
+}

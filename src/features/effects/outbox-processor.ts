@@ -1,0 +1,167 @@
+import { MemoirError, show } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { settlesWithin } from '../../platform/settles-within.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { Listener } from '../../log/memory/feed.js';
+import { erasesOf } from '../../txn/metadata/erases.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+import type { StoreWriter } from '../../store/store-writer.js';
+import { DeliveryRecorder } from './delivery-recorder.js';
+import { EffectRunner } from './effect-runner.js';
+import { OutboxControl } from './outbox-control.js';
+import type { OutboxReader } from './outbox-reader.js';
+import { OutboxWriter } from './outbox-writer.js';
+
+/** How long `close` waits for running handlers before it tells them to stop, and how long after that, in ms. */
+const FINISH_MS = 5000;
+const STOP_MS = 1000;
+
+/** Decides which process runs an effect. */
+interface EffectLease {
+  start(): void;
+  stop(): void;
+  close(): Promise<void>;
+}
+
+interface Effect {
+  readonly name: string;
+  readonly runner: EffectRunner;
+  readonly recorder: DeliveryRecorder;
+}
+
+/** Runs the effects of a store. */
+export class OutboxProcessor implements Listener {
+  readonly control: OutboxControl;
+  readonly #parts: StoreParts;
+  readonly #reader: OutboxReader;
+  readonly #effects: readonly Effect[];
+  /** Only if several processes write to the log. */
+  #lease: EffectLease | undefined;
+  /** Whether this process runs the effects. */
+  #isActive = false;
+  #isClosing = false;
+  /** Called when a delivery ends, and when the outbox has changed. */
+  #waiting = new Set<() => void>();
+
+  constructor(parts: StoreParts, reader: OutboxReader, storeWriter: Pick<StoreWriter, 'commit'>) {
+    this.#parts = parts;
+    this.#reader = reader;
+    const { erasures } = parts;
+    const { onError } = parts.settings;
+    const writer = new OutboxWriter(parts, storeWriter);
+    this.control = new OutboxControl({ reader, writer, idle: async () => this.#idle() });
+    this.#effects = reader.outbox.effects.map((definition): Effect => {
+      const { name } = definition;
+      const isActive = (): boolean => this.#isActive;
+      const recorder = new DeliveryRecorder({ effect: name, writer, isActive, onError });
+      const mayRun = (): boolean => !this.#isClosing && reader.isRunning(name) && reader.formerLog(name) === undefined;
+      const onEnd = (): void => this.#advanced();
+      return {
+        name,
+        recorder,
+        runner: new EffectRunner({ definition, reader, recorder, erasures, mayRun, onError, onEnd }),
+      };
+    });
+    reader.isRunning = (effect) =>
+      this.#isActive && !reader.isElsewhere(effect) && this.#effects.some(({ name }) => name === effect);
+    parts.feed.add(this);
+  }
+
+  /** Starts or stops running the effects in this process. */
+  setActive(isActive: boolean): void {
+    if (isActive === this.#isActive) return;
+    this.#isActive = isActive;
+    if (!isActive) return this.#stop();
+    // Later, since `onError` may use the store, which the program does not have before it is open.
+    void platform.pause().then(() => this.#reportWaiting());
+    this.#wake();
+  }
+
+  /** Runs an effect only while this process has the lease for it. */
+  useLease(lease: EffectLease): void {
+    this.#lease = lease;
+    lease.start();
+  }
+
+  deliver(batch: AnyBatch): void {
+    const { changes } = batch;
+    const { tables } = this.#reader.outbox;
+    if (!changes.some(({ table }) => tables.has(table))) return;
+    if (erasesOf(batch) !== undefined) {
+      const keys = new Set(changes.filter(({ table }) => tables.has(table)).map(({ key }) => key));
+      for (const { runner } of this.#effects) runner.stopErased(keys);
+    }
+    for (const { name, runner } of this.#effects) if (this.#reader.isElsewhere(name)) runner.stop();
+    this.#wake();
+    this.#advanced();
+  }
+
+  reset(): void {
+    for (const { runner } of this.#effects) runner.reset();
+    this.#reportWaiting();
+    this.#advanced();
+  }
+
+  end(): void {
+    this.#isClosing = true;
+    this.#lease?.stop();
+    this.#stop();
+    for (const { recorder } of this.#effects) recorder.stop();
+    this.#advanced();
+  }
+
+  /** Lets running handlers finish, and records what they have done. Nothing else begins. */
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    for (const { recorder } of this.#effects) recorder.finish();
+    const finished = Promise.all(this.#effects.map(async ({ runner }) => runner.finish()));
+    await settlesWithin(FINISH_MS, finished);
+    this.#stop();
+    await settlesWithin(STOP_MS, finished);
+    await this.#lease?.close();
+    for (const { recorder } of this.#effects) recorder.stop();
+  }
+
+  #wake(): void {
+    for (const { runner } of this.#effects) runner.wake();
+  }
+
+  #stop(): void {
+    for (const { runner } of this.#effects) runner.stop();
+  }
+
+  /** Implements `idle`. */
+  async #idle(): Promise<void> {
+    for (;;) {
+      this.#parts.streams.checkOpen();
+      const busy = this.#effects.filter(({ name }) => !this.#reader.queueOf(name).isIdle);
+      if (busy.length === 0) return;
+      const waiting = busy.find(({ name }) => this.#reader.formerLog(name) !== undefined);
+      if (waiting !== undefined) throw this.#waitingError(waiting.name);
+      await new Promise<void>((resolve) => void this.#waiting.add(resolve));
+    }
+  }
+
+  #advanced(): void {
+    const waiting = this.#waiting;
+    this.#waiting = new Set();
+    for (const resolve of waiting) resolve();
+  }
+
+  #reportWaiting(): void {
+    if (!this.#isActive || this.#isClosing) return;
+    for (const { name } of this.#effects)
+      if (this.#reader.formerLog(name) !== undefined) this.#parts.settings.onError(this.#waitingError(name));
+  }
+
+  #waitingError(effect: string): MemoirError {
+    const { lineage } = this.#parts.log;
+    const message =
+      `the effect ${effect} waits, because the store was restored or copied: call ` +
+      `store.effects.resume(${show(effect)}, { from }) to say which events it should deliver`;
+    return new MemoirError('LineageChanged', message, {
+      lineage,
+      requested: this.#reader.formerLog(effect) ?? lineage,
+    });
+  }
+}

@@ -1,0 +1,137 @@
+import type { AnyBatch } from '../../log/batch.js';
+import type { Feed, Listener } from '../../log/memory/feed.js';
+import { isSameLog } from '../../log/lineage.js';
+import type { Log } from '../../log/log.js';
+import type { UntypedTableReader } from '../../projections/queries/table-reader.js';
+import type { ViewFactory } from '../../projections/queries/view-factory.js';
+import type { Outbox } from './outbox.js';
+import { DELIVERIES_TABLE, EFFECTS_TABLE, type DeliveryRow, type EffectRow } from './outbox-tables.js';
+import { DeliveryQueue } from './delivery-queue.js';
+
+export interface OutboxReaderParts {
+  readonly outbox: Outbox;
+  readonly log: Log;
+  readonly feed: Feed;
+  readonly views: ViewFactory;
+}
+
+/** The state of an effect. */
+export interface EffectStats {
+  readonly name: string;
+  /**
+   * `running` in this process; `standby` if another process runs it, if this store only reads, or if its program does
+   * not define the effect; `waiting` for `store.effects.resume`, after the store was restored or copied.
+   */
+  readonly state: 'running' | 'standby' | 'waiting';
+  /** Deliveries that are neither over nor parked. */
+  readonly due: number;
+  readonly parked: number;
+  /** The time of the oldest event that is due, in milliseconds since 1970. */
+  readonly oldest: number | undefined;
+}
+
+/** What the outbox has in the state that readers see. */
+interface OutboxContent {
+  /** By the names of the effects. */
+  readonly queues: Map<string, DeliveryQueue>;
+  readonly effects: Map<string, EffectRow>;
+}
+
+/** Reads the outbox of a store. It maintains a queue for each effect, so that its rows are read only once. */
+export class OutboxReader implements Listener {
+  readonly #parts: OutboxReaderParts;
+  /** Undefined until it is needed, and after a restore. */
+  #content: OutboxContent | undefined;
+  /** Whether this process runs an effect. */
+  isRunning: (effect: string) => boolean = () => false;
+
+  constructor(parts: OutboxReaderParts) {
+    this.#parts = parts;
+    parts.feed.add(this);
+  }
+
+  get outbox(): Outbox {
+    return this.#parts.outbox;
+  }
+
+  deliver({ changes }: AnyBatch): void {
+    if (this.#content === undefined) return;
+    for (const { table, before, after } of changes) {
+      if (table === EFFECTS_TABLE) this.#content.effects.set((after as EffectRow).name, after as EffectRow);
+      if (table !== DELIVERIES_TABLE) continue;
+      const { effect, key } = (after ?? before) as DeliveryRow;
+      if (after === undefined) this.queueOf(effect).remove(key);
+      else this.queueOf(effect).put(after as DeliveryRow);
+    }
+  }
+
+  reset(): void {
+    this.#content = undefined;
+  }
+
+  end(): void {
+    // The store can still be read.
+  }
+
+  queueOf(effect: string): DeliveryQueue {
+    const { queues } = this.#current;
+    let queue = queues.get(effect);
+    if (queue === undefined) queues.set(effect, (queue = new DeliveryQueue()));
+    return queue;
+  }
+
+  delivery(key: string): DeliveryRow | undefined {
+    return this.read(DELIVERIES_TABLE, (rows) => rows.get(key)) as DeliveryRow | undefined;
+  }
+
+  /** Undefined if the effect never had anything to do. */
+  rowOf(effect: string): EffectRow | undefined {
+    return this.#current.effects.get(effect);
+  }
+
+  /** True if another process runs the effect, although this one can write. */
+  isElsewhere(effect: string): boolean {
+    const { process } = this.outbox;
+    const row = this.rowOf(effect);
+    return process !== undefined && row !== undefined && row.runner !== process;
+  }
+
+  /** The log in which an effect was running, if the store has been restored or copied since. */
+  formerLog(effect: string): string | undefined {
+    const lineage = this.rowOf(effect)?.lineage;
+    return lineage === undefined || isSameLog(lineage, this.#parts.log.lineage) ? undefined : lineage;
+  }
+
+  stats(): readonly EffectStats[] {
+    const names = new Set([...this.outbox.effects.map(({ name }) => name), ...this.#current.queues.keys()]);
+    return Array.from(names, (name) => {
+      const { due, parked, oldest } = this.queueOf(name);
+      const isWaiting = this.formerLog(name) !== undefined;
+      return { name, state: isWaiting ? 'waiting' : this.isRunning(name) ? 'running' : 'standby', due, parked, oldest };
+    });
+  }
+
+  /** Reads one of its tables in the state that all readers see. */
+  read<A>(table: string, query: (rows: UntypedTableReader) => A): A {
+    return this.#parts.views.read((db) =>
+      query((db as unknown as Readonly<Record<string, UntypedTableReader>>)[table]!),
+    );
+  }
+
+  get #current(): OutboxContent {
+    return (this.#content ??= this.#readAll());
+  }
+
+  #readAll(): OutboxContent {
+    const queues = new Map<string, DeliveryQueue>();
+    const effects = this.read(EFFECTS_TABLE, (rows) => [...(rows.scan() as Iterable<EffectRow>)]);
+    this.read(DELIVERIES_TABLE, (rows) => {
+      for (const row of rows.scan('inOrder') as Iterable<DeliveryRow>) {
+        let queue = queues.get(row.effect);
+        if (queue === undefined) queues.set(row.effect, (queue = new DeliveryQueue()));
+        queue.put(row);
+      }
+    });
+    return { queues, effects: new Map(effects.map((row) => [row.name, row])) };
+  }
+}

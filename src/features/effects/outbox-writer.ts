@@ -1,0 +1,32 @@
+import type { OpenTransaction } from '../../txn/transaction.js';
+import { changeOf } from '../../txn/writes/row-change.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+import type { StoreWriter } from '../../store/store-writer.js';
+
+/** Commits changes of the outbox, which transactions of users cannot write. */
+export class OutboxWriter {
+  readonly #parts: Pick<StoreParts, 'transactions'>;
+  readonly #writer: Pick<StoreWriter, 'commit'>;
+
+  constructor(parts: Pick<StoreParts, 'transactions'>, writer: Pick<StoreWriter, 'commit'>) {
+    this.#parts = parts;
+    this.#writer = writer;
+  }
+
+  /**
+   * Resolves when the changes are in the log. If `change` throws, nothing is written.
+   *
+   * @param effect recorded in the `meta` of the batch
+   */
+  async commit(effect: string, change: (tx: OpenTransaction) => void): Promise<void> {
+    await this.#writer.commit(() =>
+      this.#parts.transactions.append(
+        (tx) => {
+          change(tx);
+          return tx.engine.changes(changeOf);
+        },
+        { effect },
+      ),
+    );
+  }
+}

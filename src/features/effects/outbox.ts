@@ -1,0 +1,64 @@
+import type { EventDefinition } from '../events/event.js';
+import type { AnyChange, AnyEvent } from '../../log/batch.js';
+import { platform } from '../../platform/platform.js';
+import { changeOf } from '../../txn/writes/row-change.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import type { EffectDefinition } from './effect.js';
+import { DELIVERIES_TABLE, EFFECTS_TABLE, type DeliveryRow, type EffectRow } from './outbox-tables.js';
+
+/** Stores what the effects of a store have to do, in the batch that has the events. */
+export class Outbox {
+  readonly effects: readonly EffectDefinition[];
+  readonly events: ReadonlyMap<string, EventDefinition>;
+  /** The names of its tables. */
+  readonly tables: ReadonlySet<string> = new Set([EFFECTS_TABLE, DELIVERIES_TABLE]);
+  /** The id of this process, if several write to the log. Then one of them runs an effect. */
+  process: string | undefined;
+  /** The names of the effects that handle an event type. */
+  readonly #byType = new Map<string, string[]>();
+
+  constructor(effects: readonly EffectDefinition[], events: ReadonlyMap<string, EventDefinition>) {
+    this.effects = effects;
+    this.events = events;
+    for (const { name, handlers } of effects)
+      for (const type of handlers.keys()) this.#byType.set(type, [...(this.#byType.get(type) ?? []), name]);
+  }
+
+  /** Stores what is due for the events of a transaction. Returns the given changes, followed by those of its tables. */
+  record(tx: OpenTransaction, changes: readonly AnyChange[], events: readonly AnyEvent[]): readonly AnyChange[] {
+    const { engine } = tx;
+    const { savepoint } = engine;
+    let id: string | undefined;
+    for (const [i, event] of events.entries()) {
+      for (const effect of this.#byType.get(event.type) ?? []) {
+        // In memory, most batches have no id.
+        id ??= tx.id ?? platform.lineage();
+        this.#add(tx, id, effect, event, i + 1);
+      }
+    }
+    return engine.savepoint === savepoint ? changes : changes.concat(engine.changes(changeOf, savepoint));
+  }
+
+  #add(tx: OpenTransaction, id: string, effect: string, event: AnyEvent, place: number): void {
+    const { at, offset, meta, lineage } = tx;
+    const known = tx.writer(EFFECTS_TABLE);
+    if (!known.has(effect)) known.insert({ name: effect, lineage, runner: this.process } satisfies EffectRow);
+    const version = this.events.get(event.type)!.migrations.length + 1;
+    const key = deliveryKey(effect, id, at, place);
+    const row = { key, effect, offset, place, at, meta, version, parked: undefined, ...event };
+    tx.writer(DELIVERIES_TABLE).insert(row satisfies Record<keyof DeliveryRow, unknown>);
+  }
+}
+
+/**
+ * The key by which a receiver knows a delivery. Offsets and lineages are not part of it, because a restore reuses the
+ * first and renews the second. An id that a caller gave can be used again later, so the time is.
+ */
+function deliveryKey(effect: string, id: string, at: number, place: number): string {
+  return `${encodeURIComponent(effect)}:${at}:${place}:${inHeader(id)}`;
+}
+
+/** Encodes a text that HTTP headers do not allow. Others stay readable, also for an erasure that looks for words. */
+function inHeader(text: string): string {
+  return /^[!-$&-~]([ -$&-~]*[!-$&-~])?$/.test(text) ? text : encodeURIComponent(text);
+}

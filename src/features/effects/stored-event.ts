@@ -1,0 +1,54 @@
+import type { EventDefinition } from '../events/event.js';
+import { cloneData, setOwn } from '../../codecs/values/plain-data.js';
+import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
+import type { AnyEvent } from '../../log/batch.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { refusal, type EventDefinitions } from '../events/emitted-events.js';
+import type { DeliveryRow } from './outbox-tables.js';
+
+type StoredEvent = Readonly<Pick<DeliveryRow, 'type' | 'data'>> &
+  Pick<AnyEvent, 'stream' | 'position'> & { readonly version: number };
+
+/**
+ * The event of a delivery, converted to the present definition of its type: a program may have changed it while the
+ * delivery was due.
+ *
+ * @throws `EventUnknown` if the type no longer exists, `EventInvalid` if the data do not fit
+ */
+export function storedEvent(events: EventDefinitions, row: StoredEvent): AnyEvent {
+  const { stream, position } = row;
+  const [type, definition] = definitionOf(events, row.type);
+  try {
+    const data = definition.normalize(presentData(definition, row), new TraversalLimits('EventInvalid'));
+    return { type, data: data as AnyEvent['data'], stream, position };
+  } catch (error) {
+    throw refusal(type, error);
+  }
+}
+
+function definitionOf(events: EventDefinitions, type: string): readonly [string, EventDefinition] {
+  const present = events.get(type);
+  if (present !== undefined) return [type, present];
+  const renamed = [...events].find(([, { aliases }]) => aliases.includes(type));
+  if (renamed !== undefined) return renamed;
+  throw new MemoirError('EventUnknown', `the store no longer has the event type ${show(type)}: define it`, {
+    event: type,
+  });
+}
+
+/** As logs are read: migration steps convert older versions, and the options of fields what has the present one. */
+export function presentData(
+  { shape, migrations }: EventDefinition,
+  { data, version }: Pick<StoredEvent, 'data' | 'version'>,
+): unknown {
+  if (version <= migrations.length)
+    return migrations.slice(version - 1).reduce<unknown>((older, step) => step(older as typeof data), cloneData(data));
+  if (shape.kind !== 'record') return data;
+  const current: Record<string, unknown> = {};
+  for (const { name, aliases = [], fallback } of shape.fields) {
+    const stored = [name, ...aliases].find((one) => Object.hasOwn(data, one));
+    const value = stored === undefined ? fallback : data[stored];
+    if (value !== undefined) setOwn(current, name, value);
+  }
+  return current;
+}

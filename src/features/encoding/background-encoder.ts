@@ -1,0 +1,55 @@
+import { backgroundTurn } from '../../platform/time-slices.js';
+import type { Listener } from '../../log/memory/feed.js';
+import type { MemoryLog } from '../../log/memory/memory-log.js';
+import type { SegmentCodec } from '../../log/memory/encoded-segment.js';
+
+export interface BackgroundEncoderParts {
+  readonly log: MemoryLog;
+  /** The current codec; it changes with the schema. */
+  readonly codec: () => SegmentCodec;
+  /** A monotonic clock, in ms. */
+  readonly elapsed: () => number;
+  /** Yields to the event loop. */
+  readonly pause: () => Promise<void>;
+}
+
+/** The length of a time slice, in ms. */
+const SLICE_MS = 2;
+
+/** Encodes old segments of the log in idle time, in short slices, to save memory without slowing down writes. */
+export class BackgroundEncoder implements Listener {
+  readonly #parts: BackgroundEncoderParts;
+  #isRunning = false;
+  #isClosed = false;
+
+  constructor(parts: BackgroundEncoderParts) {
+    this.#parts = parts;
+  }
+
+  deliver(): void {
+    if (this.#isRunning || !this.#parts.log.hasUnencoded) return;
+    this.#isRunning = true;
+    void this.#run();
+  }
+
+  reset(): void {
+    // The log has discarded the segment that was being encoded.
+  }
+
+  end(): void {
+    // Without new batches, there is no need to save memory, and the work would delay what the program does next.
+    this.#isClosed = true;
+  }
+
+  async #run(): Promise<void> {
+    const { log, codec, elapsed, pause } = this.#parts;
+    while (log.hasUnencoded) {
+      await backgroundTurn(pause);
+      if (this.#isClosed) break;
+      const current = codec();
+      const end = elapsed() + SLICE_MS;
+      while (log.encodeStep(current) && elapsed() < end);
+    }
+    this.#isRunning = false;
+  }
+}

@@ -1,0 +1,116 @@
+import type { EventDefinition } from '../events/event.js';
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { PersonalRule } from './personal-fields.js';
+import { equalPlain } from '../../codecs/values/equality.js';
+import { getOwn } from '../../codecs/values/plain-data.js';
+import type { AnyEvent, Meta } from '../../log/batch.js';
+import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
+import { presentData } from '../effects/stored-event.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+import type { FieldValue, RowPatch } from './erasure-plan.js';
+import { ERASED_TEXT } from './old-texts.js';
+import { withFields, type RowPatches } from './row-patches.js';
+
+type Declarations = Pick<StoreParts['settings'], 'events' | 'personalMeta'>;
+
+/** All declarations of personal fields in a store. */
+export function allRules({ events, personalMeta }: Declarations): readonly PersonalRule[] {
+  const ofEvents = [...events].flatMap(([type, { personal = [] }]) =>
+    personal.map((rule) => ({ ...rule, path: `events.${type}.${rule.path}` })),
+  );
+  return [...personalMeta, ...ofEvents];
+}
+
+/** A wrong name in a declaration would leave personal data where they are. @throws `DefinitionInvalid` */
+export function checkRules({ settings, engine }: StoreParts): void {
+  for (const { path, table, keyFields, from } of allRules(settings)) {
+    const definition = engine.tables.get(table)?.definition;
+    if (definition === undefined) throw invalid(`${path}.table`, `the store has no table ${show(table)}`);
+    const { primaryKey, shape } = definition;
+    if (keyFields.length > 0 && keyFields.length !== primaryKey.length)
+      throw invalid(`${path}.key`, `must have a field for each part of the key of ${table} (${primaryKey.join(', ')})`);
+    for (const [name, field] of from)
+      if (shape.kind === 'record' && !shape.fields.some((one) => one.name === field))
+        throw invalid(`${path}.from.${name}`, `${table} has no field ${show(field)}`);
+  }
+}
+
+/** Replaces the fields of events and `meta` that are declared as personal, if they belong to an erased row. */
+export class DeclaredFields {
+  readonly #patches: RowPatches;
+  readonly #metaRules: readonly PersonalRule[];
+  /** The properties of `meta` that are declared. */
+  readonly inMeta: ReadonlySet<string>;
+
+  constructor(patches: RowPatches, metaRules: readonly PersonalRule[]) {
+    this.#patches = patches;
+    this.#metaRules = metaRules;
+    this.inMeta = new Set(metaRules.flatMap(({ keyFields, fields }) => [...keyFields, ...fields.keys()]));
+  }
+
+  meta(meta: Meta, offset: number): Meta {
+    return withFields(meta, this.#replacements(this.#metaRules, meta, undefined, offset), undefined);
+  }
+
+  /**
+   * The data of an event, in the form in which they are stored.
+   *
+   * @param version that of the event type when they were stored
+   * @throws `SchemaIncompatible` if a migration step would bring a value back
+   */
+  event({ type, data, stream }: AnyEvent, definition: EventDefinition, version: number, offset: number): Row {
+    const { shape, personal = [], migrations } = definition;
+    if (!personal.some(({ table }) => this.#patches.hasTable(table))) return data;
+    const present = presentData(definition, { data, version }) as Row;
+    const fields = this.#replacements(personal, present, stream, offset);
+    if (fields.length === 0) return data;
+    const isMigrated = version <= migrations.length;
+    const nameOf = (field: string): string => {
+      const aliases = shape.kind === 'record' ? shape.fields.find(({ name }) => name === field)?.aliases : undefined;
+      const named = [field, ...(aliases ?? [])].find((name) => Object.hasOwn(data, name));
+      if (named !== undefined || !isMigrated) return named ?? field;
+      // A step that renames a field keeps its value.
+      return Object.keys(data).find((name) => equalPlain(data[name], getOwn(present, field))) ?? field;
+    };
+    const masked = withFields(data, fields, shape, nameOf);
+    if (
+      isMigrated &&
+      !equalPlain(presentData(definition, { data: masked, version }), withFields(present, fields, shape))
+    )
+      throw migrationError(type, offset);
+    return masked;
+  }
+
+  #replacements(rules: readonly PersonalRule[], data: Row, stream: string | undefined, offset: number): FieldValue[] {
+    return rules.flatMap((rule) => {
+      if (!this.#patches.hasTable(rule.table)) return [];
+      const key = rule.keyOf(data, stream);
+      return this.#patchesOf(rule.table, key, offset).flatMap((patch) => replacementsFor(rule, patch, data));
+    });
+  }
+
+  /** The patches that erase a row, or fields of it. Those with a condition only remove references. */
+  #patchesOf(table: string, key: unknown, offset: number): readonly RowPatch[] {
+    if (key === undefined || key === null) return [];
+    try {
+      return this.#patches.at(table, key, offset).filter(({ where }) => where === undefined);
+    } catch (error) {
+      // `meta` can have any value where the key belongs.
+      if (error instanceof MemoirError && error.code === 'KeyInvalid') return [];
+      throw error;
+    }
+  }
+}
+
+function replacementsFor({ keyFields, fields, from }: PersonalRule, patch: RowPatch, data: Row): FieldValue[] {
+  const erased = patch.fields?.map(([name]) => name);
+  if (erased !== undefined) return [...fields].filter(([name]) => erased.includes(from.get(name) ?? name));
+  const keyTexts = keyFields.filter((name) => !fields.has(name) && typeof data[name] === 'string');
+  return [...fields, ...keyTexts.map((name): FieldValue => [name, ERASED_TEXT])];
+}
+
+function migrationError(event: string, offset: number): MemoirError {
+  const reason = `event ${event}: batch ${offset} is from before a migration step that computes a personal field`;
+  const message = `${reason}. Declare a replacement that the step can return, or erase without \`personal\``;
+  return new MemoirError('SchemaIncompatible', message, { event, offset, reasons: [reason] });
+}

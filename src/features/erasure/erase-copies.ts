@@ -1,0 +1,32 @@
+import { freezePlain } from '../../codecs/values/plain-data.js';
+import { DELIVERIES_TABLE, type DeliveryRow } from '../effects/outbox-tables.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import type { Scrubber } from './scrubber.js';
+
+/** Replaces the old texts in the copies of events, or in the rows of a projection that cannot be folded again. */
+export function eraseCopies(tx: OpenTransaction, name: string, scrubber: Scrubber): void {
+  const { engine, development } = tx;
+  const table = engine.tables.get(name)!;
+  for (const [slot, row] of [...table.rows.entries()]) {
+    const key = row && table.keyOf(row);
+    const copy = row && scrubber.row(name, key, row, scrubber.last);
+    if (copy === row) continue;
+    if (copy === undefined || table.findConflict(slot, copy) !== undefined) {
+      engine.remove(table, slot);
+      if (name === DELIVERIES_TABLE) moveDelivery(tx, scrubber.copy(name, row!) as DeliveryRow);
+      continue;
+    }
+    if (development) freezePlain(copy);
+    table.prepare(copy);
+    engine.put(table, key!, slot, copy);
+  }
+}
+
+/** Stores a delivery again, which had an old text in its key: what is due must not get lost. */
+function moveDelivery(tx: OpenTransaction, row: DeliveryRow): void {
+  const writer = tx.writer(DELIVERIES_TABLE);
+  let { key } = row;
+  // Two ids can be the same without the texts.
+  while (writer.has(key)) key += `:${row.offset}`;
+  writer.insert({ ...row, key });
+}

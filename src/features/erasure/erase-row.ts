@@ -1,0 +1,171 @@
+import { cloneData } from '../../codecs/values/plain-data.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { LogRewrite, RewrittenFiles } from '../../log/byte-log.js';
+import { handOutBatch } from '../../log/hand-out.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+import type { ErasureReceipt } from './erasure-types.js';
+import { eraseFromMemory, erasureOf } from './erase-from-memory.js';
+import { NO_FILES, type ErasureLog } from './erasure-log.js';
+import { LISTED_MAX } from './findings.js';
+import { searchedFollowers } from './follower-erasure.js';
+import { forEachInSlices, History } from './history.js';
+import { checkErasure, type ErasureRequest } from './plan-erasure.js';
+import { PreparedErasure, type ErasureAttempt } from './prepared-erasure.js';
+import { ProjectionCorrections } from './projection-corrections.js';
+import type { Scrubber } from './scrubber.js';
+import type { StoredErasure } from './stored-log-change.js';
+
+/** Attempts to erase a row that others change meanwhile. */
+const ATTEMPTS = 10;
+
+/** Later attempts ignore the values that other rows get meanwhile, which could prevent the erasure for ever. */
+const ATTEMPTS_WITH_OTHERS = 3;
+
+/** What no store can reach. */
+const NOT_REACHED = [
+  'backups, snapshots and copies of the folder that were made earlier',
+  'what consumers of the streams have stored, and replicas that are not connected',
+  'free space of the disk, which keeps removed data until it is written again',
+];
+
+/** Implements `erase`. */
+export async function eraseRow(
+  parts: StoreParts,
+  erasureLog: ErasureLog,
+  target: unknown,
+  options: unknown,
+): Promise<ErasureReceipt> {
+  const request = checkErasure(parts, target, options);
+  return erasureLog.alone(async () => {
+    const failed = new Set<string>();
+    for (let attempts = 0; attempts < ATTEMPTS;) {
+      parts.streams.checkOpen();
+      const history = new History(parts, erasureLog);
+      const projections = new ProjectionCorrections(parts, history, failed);
+      const attempt = { parts, request, history, projections };
+      try {
+        const receipt = await (request.isDryRun
+          ? dryRun(attempt, erasureLog)
+          : erase(attempt, erasureLog, attempts < ATTEMPTS_WITH_OTHERS));
+        if (receipt !== undefined) return receipt;
+        attempts++;
+      } catch (error) {
+        const names = projections.failedBy(error);
+        if (names.length === 0) throw isTooLarge(error) ? tooLargeError(request, error) : error;
+        for (const name of names) failed.add(name);
+      } finally {
+        history.close();
+      }
+    }
+    throw conflictError(request);
+  });
+}
+
+async function dryRun(attempt: ErasureAttempt, erasureLog: ErasureLog): Promise<ErasureReceipt> {
+  const { parts, history } = attempt;
+  const handOut = (batch: AnyBatch): AnyBatch => handOutBatch(batch, parts.settings.development);
+  const preview: { before: AnyBatch; after: AnyBatch }[] = [];
+  const prepared = await PreparedErasure.prepare(attempt, (before, after) => {
+    if (preview.length < LISTED_MAX) preview.push({ before: handOut(before), after: handOut(after) });
+  });
+  await erasureLog.rehearse(storedErasure(attempt, prepared));
+  history.close();
+  const receipt = receiptOf(attempt, prepared.scrubber, parts.committer.head + 1);
+  return { ...receipt, at: parts.transactions.now(), files: cloneData(NO_FILES), preview: preview as never };
+}
+
+/** Writes the log again, and commits the erasure. Returns undefined if it must be prepared again. */
+async function erase(
+  attempt: ErasureAttempt,
+  erasureLog: ErasureLog,
+  comparesOthers: boolean,
+): Promise<ErasureReceipt | undefined> {
+  const { parts, history } = attempt;
+  const prepared = await PreparedErasure.prepare(attempt);
+  const { scrubber } = prepared;
+  const rewrite = await erasureLog.rewrite(storedErasure(attempt, prepared));
+  const step = async (): Promise<Committed | undefined> =>
+    prepared.isCurrent(comparesOthers) ? commit(parts, prepared, erasureLog, rewrite) : undefined;
+  let committed: Committed | undefined;
+  try {
+    await forEachInSlices(prepared.catchUp(parts.log.head));
+    committed = await (erasureLog.repeat?.(step) ?? step());
+  } finally {
+    if (committed === undefined) await rewrite?.cancel();
+  }
+  if (committed === undefined) return undefined;
+  const { files, at, end } = committed;
+  try {
+    history.close();
+    // Followers that wait for the batch get it as it was committed.
+    await platform.pause();
+    await forEachInSlices(eraseFromMemory(parts, scrubber, scrubber.last));
+  } finally {
+    end(true);
+  }
+  const notReached = [...(rewrite?.notReached ?? NOT_REACHED)];
+  return { ...receiptOf(attempt, scrubber, scrubber.last), at, files: cloneData(files), notReached };
+}
+
+interface Committed {
+  readonly files: RewrittenFiles;
+  readonly at: number;
+  /** Call when the store no longer has the values in memory. */
+  readonly end: (isCommitted: boolean) => void;
+}
+
+async function commit(
+  { erasures }: StoreParts,
+  prepared: PreparedErasure,
+  erasureLog: ErasureLog,
+  rewrite: LogRewrite | undefined,
+): Promise<Committed> {
+  const end = erasures.begin(erasureOf([prepared.scrubber]));
+  try {
+    let batch: AnyBatch | undefined;
+    const files = await erasureLog.commit(() => (batch = prepared.append()), rewrite);
+    return { files, at: batch!.at, end };
+  } catch (error) {
+    end(false);
+    throw error;
+  }
+}
+
+function storedErasure({ request }: ErasureAttempt, prepared: PreparedErasure): StoredErasure {
+  return { scrubber: prepared.scrubber, table: request.table.name, reach: (offset) => prepared.reach(offset) };
+}
+
+function receiptOf({ parts, projections }: ErasureAttempt, { findings }: Scrubber, offset: number) {
+  return {
+    offset,
+    batches: [...findings.changed].filter((one) => one !== offset).sort((a, b) => a - b),
+    refolded: projections.refolded.map(({ name }) => name),
+    searched: [...projections.searched.map(({ name }) => name), ...searchedFollowers(parts)],
+    unsure: findings.doubts,
+    remaining: cloneData(findings.remaining),
+    holders: parts.retention.holders().filter((holder) => holder.kind === 'view' && holder.offset < offset),
+    notReached: [...NOT_REACHED],
+  };
+}
+
+function conflictError({ table, key }: ErasureRequest): MemoirError {
+  const message = `${table.name} ${show(key)} was changed whenever it was about to be erased: try again later`;
+  return new MemoirError('Conflict', message, { table: table.name, key: table.toPrimaryKey(key) });
+}
+
+function isTooLarge(error: unknown): error is MemoirError {
+  return error instanceof MemoirError && error.code === 'BatchTooLarge' && error.reason === undefined;
+}
+
+/** An erasure cannot be split, as the error of a transaction advises. */
+function tooLargeError({ table, key }: ErasureRequest, cause: MemoirError): MemoirError {
+  const { limit, actual } = cause;
+  const message =
+    `erasing ${table.name} ${show(key)} changes more of the present state than the log, batchChangesMax or ` +
+    'batchBytesMax allows in one batch. First, in several transactions, delete the rows that go with it, and ' +
+    'truncate the streams that are state and have its events';
+  const sizes = limit === undefined || actual === undefined ? {} : { limit, actual };
+  return new MemoirError('BatchTooLarge', message, { table: table.name, cause, ...sizes });
+}

@@ -1,0 +1,70 @@
+import type { AnyBatch, Meta } from '../../log/batch.js';
+
+/** Removes the values that an erasure has erased from data that were read before it. */
+export interface Erasure {
+  batch(batch: AnyBatch): AnyBatch;
+  meta(meta: Meta): Meta;
+  text(text: string): string;
+}
+
+/** Lists the erasures since a moment, oldest first, including one that is running. */
+export type ErasuresSince<E extends Erasure = Erasure> = () => readonly E[];
+
+/** The store keeps only the empty last link, so old values are freed when the work that began before them has ended. */
+interface Link<E> {
+  next?: { readonly erasure: E; readonly link: Link<E> };
+}
+
+/**
+ * Tells work that is under way about erasures. One is running from the moment its batch is appended until the batches
+ * in memory no longer have the old values.
+ */
+export class Erasures<E extends Erasure = Erasure> {
+  readonly #log: { erasures: number };
+  #last: Link<E> = {};
+  #running: E | undefined;
+  #ended: Promise<void> = Promise.resolve();
+
+  constructor(log: { erasures: number }) {
+    this.#log = log;
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== undefined;
+  }
+
+  /** Returns the function that ends the erasure. Its argument is false if the batch was not committed. */
+  begin(erasure: E): (isCommitted: boolean) => void {
+    let resolve: () => void;
+    this.#ended = new Promise((ended) => (resolve = ended));
+    this.#running = erasure;
+    this.#log.erasures++;
+    return (isCommitted) => {
+      if (isCommitted) {
+        const link = {};
+        this.#last.next = { erasure, link };
+        this.#last = link;
+      }
+      this.#running = undefined;
+      this.#log.erasures++;
+      resolve();
+    };
+  }
+
+  /** Resolves when no erasure is running. */
+  async whenIdle(): Promise<void> {
+    while (this.isRunning) await this.#ended;
+  }
+
+  /** A batch as transactions must see it: they already run on the state after the running erasure. */
+  readonly scrubbed = (batch: AnyBatch): AnyBatch => this.#running?.batch(batch) ?? batch;
+
+  fromNow(): ErasuresSince<E> {
+    const first = this.#last;
+    return () => {
+      const since: E[] = [];
+      for (let { next } = first; next !== undefined; { next } = next.link) since.push(next.erasure);
+      return this.#running === undefined ? since : [...since, this.#running];
+    };
+  }
+}

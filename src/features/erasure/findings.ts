@@ -1,0 +1,62 @@
+import type { AnyBatch } from '../../log/batch.js';
+import type { ProjectionDefinition } from '../projections/definition/projection.js';
+import type { ErasureDoubt } from './erasure-types.js';
+import { rowId } from './erasure-plan.js';
+
+/** The limit of each list in a receipt; for doubts, of those with the same reason. */
+export const LISTED_MAX = 1000;
+
+/** What an erasure has found in the batches and rows that it has seen. Seeing one again adds nothing. */
+export class Findings {
+  /** The offsets of the batches that have changed, other than in the tables of projections that are folded again. */
+  readonly changed = new Set<number>();
+  /** For each input of folds that has changed, the first state that it affects. */
+  readonly touched = new Map<string, number>();
+  readonly #remaining = new Map<string, { readonly table: string; readonly key: unknown }>();
+  readonly #doubts = new Map<ErasureDoubt['reason'], Map<string, ErasureDoubt>>();
+
+  /** Rows that have one of the texts, or refer to a row that goes, and stay as they are. */
+  get remaining(): readonly { readonly table: string; readonly key: unknown }[] {
+    return [...this.#remaining.values()];
+  }
+
+  get doubts(): readonly ErasureDoubt[] {
+    return [...this.#doubts.values()].flatMap((some) => [...some.values()]).sort((a, b) => a.offset - b.offset);
+  }
+
+  addRemaining(table: string, key: unknown): void {
+    if (this.#remaining.size < LISTED_MAX) this.#remaining.set(rowId(table, key), { table, key });
+  }
+
+  addDoubt(doubt: ErasureDoubt): void {
+    const { offset, place, event = '', reason, isReplaced } = doubt;
+    const some = this.#doubts.get(reason) ?? new Map<string, ErasureDoubt>();
+    if (some.size < LISTED_MAX) this.#doubts.set(reason, some.set(`${offset} ${place} ${isReplaced} ${event}`, doubt));
+  }
+
+  touch(input: string, offset: number): void {
+    if (offset < (this.touched.get(input) ?? Infinity)) this.touched.set(input, offset);
+  }
+
+  touchTable(table: string, offset: number): void {
+    this.touch(`table ${table}`, offset);
+  }
+
+  touchEvent(type: string, offset: number): void {
+    this.touch(`event ${type}`, offset);
+  }
+
+  /** The id or the `meta` of a batch has changed, which the folds of all its changes and events get. */
+  touchLabels({ offset, changes, events }: AnyBatch): void {
+    for (const { table } of changes) this.touch(`labels of table ${table}`, offset);
+    for (const { type } of events) this.touch(`labels of event ${type}`, offset);
+  }
+
+  /** The first state in which a projection may have erased values; Infinity if there is none. */
+  firstTouched({ from, tables, sources, changes, events }: ProjectionDefinition): number {
+    const inputs = [...sources.keys(), ...tables.keys()].map((table) => `table ${table}`);
+    for (const type of events.keys()) inputs.push(`event ${type}`, `labels of event ${type}`);
+    if (from === 'log') for (const table of changes.keys()) inputs.push(`labels of table ${table}`);
+    return Math.min(...inputs.map((input) => this.touched.get(input) ?? Infinity));
+  }
+}

@@ -1,0 +1,182 @@
+import { equalPlain } from '../../codecs/values/equality.js';
+import { freezePlain } from '../../codecs/values/plain-data.js';
+import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../log/batch.js';
+import { ERASURE_SEQUENCE } from '../../txn/metadata/reserved-sequences.js';
+import { deferredError } from '../references/check-references.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import { quotaError } from '../quotas/quota-error.js';
+import { changeOf } from '../../txn/writes/row-change.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+import { byteSearch, rowSearch } from './byte-search.js';
+import { checkReplacements } from './check-replacements.js';
+import { eraseCopies } from './erase-copies.js';
+import type { ErasurePlan } from './erasure-plan.js';
+import { EVENT_COPIES } from './event-copies.js';
+import { forEachInSlices, type History } from './history.js';
+import { OldTexts } from './old-texts.js';
+import { planErasure, statementChanges, writeErasure, type ErasureRequest, type PlanInput } from './plan-erasure.js';
+import { tablesOf, type ProjectionCorrections } from './projection-corrections.js';
+import { Referrers } from './referrers.js';
+import { correctingChanges } from './row-patches.js';
+import { Scrubber } from './scrubber.js';
+
+export interface ErasureAttempt {
+  readonly parts: StoreParts;
+  readonly request: ErasureRequest;
+  readonly history: History;
+  readonly projections: ProjectionCorrections;
+}
+
+/** An erasure that has read the history of a store, and knows what to change in it. */
+export class PreparedErasure {
+  readonly scrubber: Scrubber;
+  readonly #attempt: ErasureAttempt;
+  readonly #input: PlanInput;
+  readonly #referrers: Referrers;
+  readonly #plan: ErasurePlan;
+  /** True if a batch was rewritten before it was known that it has a row of a projection that goes. */
+  #isLate = false;
+  #rewritten = 0;
+
+  private constructor(attempt: ErasureAttempt, texts: OldTexts, referrers: Referrers) {
+    const { parts, request, projections } = attempt;
+    this.#attempt = attempt;
+    this.#referrers = referrers;
+    this.#input = { texts, patches: referrers.patches, searched: tablesOf(projections.searched) };
+    this.#plan = planErasure(parts, request, this.#input);
+    this.scrubber = new Scrubber(this.#plan, parts);
+    this.scrubber.checkWith(checkReplacements(parts));
+    for (const { table, key } of referrers.kept) this.scrubber.findings.addRemaining(table, key);
+  }
+
+  /**
+   * Changes nothing.
+   *
+   * @param onChange gets each batch that changes, other than in the projections that are folded again
+   * @throws (rejects) the errors of `transact`, and those of replacements that do not fit
+   */
+  static async prepare(attempt: ErasureAttempt, onChange?: (before: AnyBatch, after: AnyBatch) => void) {
+    const { parts, request, history, projections } = attempt;
+    const { table, key, fields } = request;
+    const deletion = statementChanges(parts, request);
+    const referrers = new Referrers(parts.engine);
+    const texts = await collectTexts(request, history);
+    if (fields === undefined) await referrers.find(history, { table: table.name, key }, deletion);
+    const prepared = new PreparedErasure(attempt, texts, referrers);
+    const { scrubber } = prepared;
+    await history.forEachBatch((batch) => {
+      const scrubbed = scrubber.batch(batch);
+      if (scrubbed !== batch) onChange?.(batch, scrubbed);
+    }, scrubber.mayChange);
+    if (history.floor > 1) await prepared.#searchRows();
+    await projections.refold(history, scrubber);
+    return prepared;
+  }
+
+  /** Rows can be older than the oldest batch. */
+  async #searchRows(): Promise<void> {
+    const { parts, history } = this.#attempt;
+    for (const name of history.tables) {
+      const table = parts.engine.tables.get(name)!;
+      await forEachInSlices(history.rows(name), (row) => {
+        this.scrubber.row(name, changeOf(table, undefined, row).key, row, history.head);
+      });
+    }
+  }
+
+  /** Call before a stored batch is rewritten: it may have been appended after the history was read. */
+  reach(offset: number): void {
+    for (const _ of this.catchUp(offset));
+    this.#rewritten = Math.max(this.#rewritten, offset);
+  }
+
+  /** Reads the batches that were appended since. Yields after each. */
+  *catchUp(to = Infinity): Generator<undefined> {
+    const { projections } = this.#attempt;
+    const { removedCount } = projections;
+    const rewritten = this.#rewritten;
+    yield* projections.catchUp(this.scrubber, to);
+    this.#isLate ||= projections.removedSince(removedCount) <= rewritten;
+  }
+
+  /**
+   * False if batches that were appended since call for other changes. Nothing else may run from here to `append`.
+   *
+   * @param comparesOthers whether the values that other rows have got since count
+   */
+  isCurrent(comparesOthers: boolean): boolean {
+    const { parts, request, history, projections } = this.#attempt;
+    const { committer } = parts;
+    const { texts } = this.#input;
+    this.scrubber.last = Infinity;
+    this.scrubber.checkWith(checkReplacements(parts));
+    // Also finds a replacement that does not fit, which the log must not find out while it appends.
+    for (const _ of this.catchUp());
+    for (let offset = history.head + 1; offset <= committer.head; offset++) {
+      const batch = committer.find(offset)!;
+      if (this.#referrers.isOutdatedBy(batch)) return false;
+      texts.addBatch(batch);
+      if (comparesOthers) texts.compareBatch(batch);
+    }
+    if (this.#isLate || projections.isOutdated(this.scrubber)) return false;
+    return equalPlain(this.#plan, planErasure(parts, request, this.#input));
+  }
+
+  /** Commits the transaction that changes the row and what was made from it. */
+  append(): AnyBatch {
+    const { parts, request } = this.#attempt;
+    const { table, key, fields } = request;
+    const erases: Record<string, unknown> = { table: table.name, key };
+    if (fields !== undefined) erases['fields'] = Object.keys(fields);
+    const meta: Meta = { ...request.meta, erases };
+    return parts.transactions.append((tx) => {
+      const changes = this.#write(tx);
+      Object.assign(erases, this.#rowCounts(), { old: this.scrubber.committed.plan });
+      if (tx.development) freezePlain(meta);
+      return changes;
+    }, meta);
+  }
+
+  #write(tx: OpenTransaction): readonly AnyChange[] {
+    const { parts, request, projections } = this.#attempt;
+    const { scrubber } = this;
+    const { engine, offset, at, id } = tx;
+    scrubber.last = offset;
+    writeErasure(tx, request);
+    const changes = engine.changes(changeOf);
+    const broken = engine.references && deferredError(tx, engine.references, changes);
+    if (broken !== undefined) throw broken;
+    parts.projector?.recordVersions(tx);
+    const own = scrubber.batch(createBatch({ offset, at, id, meta: request.meta, changes, events: [] }));
+    projections.write(tx, own, scrubber);
+    for (const name of EVENT_COPIES) if (engine.tables.has(name)) eraseCopies(tx, name, scrubber);
+    const exceeded = engine.quotas && quotaError(engine, engine.quotas);
+    if (exceeded !== undefined) throw exceeded;
+    tx.recordSequence(ERASURE_SEQUENCE, offset);
+    scrubber.checkWith(undefined);
+    return correctingChanges(tx, scrubber.patches.all);
+  }
+
+  /** See `Erases`. */
+  #rowCounts(): object {
+    const { parts, request } = this.#attempt;
+    const countOf = (table: string): number => parts.engine.tables.get(table)!.rowCountAt(Infinity);
+    const others = this.scrubber.patches.tables.filter((table) => table !== request.table.name);
+    return {
+      ...(request.fields === undefined && { rows: countOf(request.table.name) }),
+      ...(others.length > 0 && { others: Object.fromEntries(others.map((table) => [table, countOf(table)])) }),
+    };
+  }
+}
+
+async function collectTexts(request: ErasureRequest, history: History): Promise<OldTexts> {
+  const { table, key } = request;
+  const texts = new OldTexts(request);
+  texts.addRow(history.row(table.name, key));
+  await history.forEachBatch((batch) => texts.addBatch(batch), rowSearch([request]));
+  const { compared } = texts;
+  if (compared.length === 0) return texts;
+  await history.forEachBatch((batch) => texts.compareBatch(batch), byteSearch(compared));
+  if (history.floor > 1) await forEachInSlices(history.rows(table.name), (row) => texts.compareRow(row));
+  return texts;
+}

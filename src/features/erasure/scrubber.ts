@@ -1,0 +1,243 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { equalPlain } from '../../codecs/values/equality.js';
+import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
+import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../../log/batch.js';
+import type { ProjectionDefinition } from '../projections/definition/projection.js';
+import { erasesOf } from '../../txn/metadata/erases.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+import { byteSearch, EVERYTHING, rowSearch, type ByteSearch } from './byte-search.js';
+import type { ReplacementCheck } from './check-replacements.js';
+import { DataScrubber, type Origin } from './data-scrubber.js';
+import { allRules } from './declared-fields.js';
+import { keyId, type CommittedPlan, type ErasurePlan } from './erasure-plan.js';
+import { EVENT_COPIES, scrubbedCopy } from './event-copies.js';
+import { Findings } from './findings.js';
+import { fixedTextsOf } from './fixed-texts.js';
+import { patchedRow, RowPatches } from './row-patches.js';
+
+/** How stored data correspond to the definitions. */
+export interface StoredNames {
+  /** The present name of a stored table; undefined if it is not defined. */
+  readonly tableOf: (stored: string) => string | undefined;
+  /** The stored name of a field. */
+  readonly fieldIn: (stored: string, field: string) => string;
+  /** True if rows of a projection have fields that its folds no longer write, so that they can only be searched. */
+  readonly isOutdated: (stored: string) => boolean;
+  /** The version of a stored event type; undefined for the present one. */
+  readonly versionOf: (type: string) => number | undefined;
+}
+
+const SAME_NAMES: StoredNames = {
+  tableOf: (stored) => stored,
+  fieldIn: (_, field) => field,
+  isOutdated: () => false,
+  versionOf: () => undefined,
+};
+
+/** Changes batches and rows as if the erased values had never been there. */
+export class Scrubber {
+  /** The batch that erases. Later ones are left as they are. */
+  last = Infinity;
+  readonly findings = new Findings();
+  readonly patches = new RowPatches();
+  /** The tables of projections whose rows are searched for the texts, in the states before an offset. */
+  readonly searched: Map<string, number>;
+  readonly #plan: ErasurePlan;
+  readonly #tables: StoreParts['engine']['tables'];
+  /** The tables of projections. */
+  readonly #folded: ReadonlySet<string>;
+  readonly #data: DataScrubber;
+  /** The batches that are about the erased row, where copies of their events or `meta` must know that. */
+  readonly #ownBatches: Set<number>;
+  readonly #hasRules: boolean;
+  #search: { readonly patches: number; readonly mayChange: ByteSearch } | undefined;
+
+  constructor(plan: ErasurePlan, { settings, engine }: Pick<StoreParts, 'settings' | 'engine'>) {
+    const { findings, patches } = this;
+    this.#plan = plan;
+    this.#tables = engine.tables;
+    this.#folded = new Set(settings.projections.flatMap(({ tables }) => [...tables.keys()]));
+    for (const patch of plan.patches) patches.add(patch);
+    for (const [input, offset] of plan.touched ?? []) findings.touch(input, offset);
+    const { searched = Array.from(this.#folded, (table) => [table] as const) } = plan;
+    this.searched = new Map(searched.map(([table, before = Infinity]) => [table, before]));
+    this.#data = new DataScrubber(plan, { settings, patches, findings });
+    this.#ownBatches = new Set(plan.ownBatches);
+    this.#hasRules = allRules(settings).some(({ table }) => patches.hasTable(table));
+  }
+
+  static of({ plan, offset }: CommittedPlan, parts: Pick<StoreParts, 'settings' | 'engine'>): Scrubber {
+    const scrubber = new Scrubber(plan, parts);
+    scrubber.last = offset;
+    return scrubber;
+  }
+
+  /** The plan, with all that was found out since: another store needs nothing else to erase the same. */
+  get committed(): CommittedPlan {
+    const plan: ErasurePlan = {
+      ...this.#plan,
+      patches: [this.#plan.patches[0], ...this.patches.all.slice(1)],
+      searched: Array.from(this.searched, ([table, before]) => (before === Infinity ? [table] : [table, before])),
+      touched: [...this.findings.touched],
+      ownBatches: [...this.#ownBatches],
+    };
+    return { plan, offset: this.last };
+  }
+
+  /** False for encoded batches that certainly stay as they are. */
+  readonly mayChange: ByteSearch = (bytes) => {
+    const patches = this.patches.all.length;
+    if (this.#search?.patches !== patches) this.#search = { patches, mayChange: this.#createSearch() };
+    return this.#search.mayChange(bytes);
+  };
+
+  /** True if the input of a projection changes, as far as the scrubber has seen. */
+  affects(projection: ProjectionDefinition): boolean {
+    const isPatched = [...projection.sources.keys()].some((table) => this.patches.hasTable(table));
+    return isPatched || this.findings.firstTouched(projection) < Infinity;
+  }
+
+  /** Checks replaced data from now on, or no longer. */
+  checkWith(check: ReplacementCheck | undefined): void {
+    this.#data.check = check;
+  }
+
+  /** True if a name has an old value, such as that of an event stream. */
+  isNamedAfter(name: string): boolean {
+    return this.#data.everywhere.isIn(name);
+  }
+
+  /** Replaces the texts that are searched for everywhere. */
+  text(text: string): string {
+    return this.#data.everywhere.replace(text);
+  }
+
+  /** Erases values from the `meta` of a transaction that has no batch yet. */
+  meta(meta: Meta): Meta {
+    return this.#data.meta(meta, { offset: this.last, isOwn: false });
+  }
+
+  /** Returns the same batch if it has no erased value. */
+  batch(batch: AnyBatch, names = SAME_NAMES): AnyBatch {
+    const { offset } = batch;
+    if (offset > this.last) return batch;
+    const origin = this.#originOf(batch, names);
+    const changes = mapChanged(batch.changes, (change) => this.#change(change, offset, names));
+    const events = mapChanged(batch.events, (event) => this.#event(event, origin, names));
+    const meta = this.#meta(batch, origin);
+    const isIdGone = batch.hasGeneratedId !== true && this.#data.isGone(batch.id, { offset, place: 'id' });
+    const hasOtherLabels = meta !== batch.meta || isIdGone;
+    if (hasOtherLabels) this.findings.touchLabels(batch);
+    if (hasOtherLabels || events !== batch.events) this.findings.changed.add(offset);
+    else if (changes === batch.changes) return batch;
+    return createBatch({ ...batch, id: isIdGone ? undefined : batch.id, changes, events, meta });
+  }
+
+  /**
+   * Returns the same row if it has no erased value, and undefined if it goes.
+   *
+   * @param offset that of a state with this version of the row
+   */
+  row(stored: string, key: unknown, row: Row, offset: number, names = SAME_NAMES): Row | undefined {
+    const table = names.tableOf(stored);
+    if (table === undefined) {
+      if (this.#data.everywhere.isIn(row)) this.findings.addRemaining(stored, key);
+      return row;
+    }
+    const shape = this.#tables.get(table)?.definition.shape;
+    let scrubbed: Row | undefined = row;
+    for (const patch of offset < this.last ? this.patches.at(table, key, offset) : [])
+      scrubbed =
+        scrubbed && patch.fields && patchedRow(scrubbed, patch, shape, (field) => names.fieldIn(stored, field));
+    const isSearched =
+      offset < (this.searched.get(table) ?? 0) || (this.#folded.has(table) && names.isOutdated(stored));
+    scrubbed &&= this.#withoutTexts({ table, key, row: scrubbed }, offset, isSearched);
+    if (scrubbed === undefined || scrubbed === row) return scrubbed;
+    this.#data.check?.row(table, row, scrubbed);
+    keepUnknownFields(row, scrubbed);
+    return scrubbed;
+  }
+
+  /** A row of one of the `EVENT_COPIES`, whose key may change. */
+  copy(table: string, row: Row): Row {
+    const offset = row['offset'] as number;
+    return scrubbedCopy(table, row, this.#data, { offset, isOwn: this.#ownBatches.has(offset) });
+  }
+
+  #withoutTexts({ table, key, row }: { table: string; key: unknown; row: Row }, offset: number, isSearched: boolean) {
+    const { everywhere } = this.#data;
+    const state = this.#tables.get(table);
+    if (EVENT_COPIES.has(table)) {
+      const copy = this.copy(table, row);
+      return copy === row || equalPlain(state?.keyOf(copy), state?.keyOf(row)) ? copy : undefined;
+    }
+    const fixed = state && fixedTextsOf(state.definition.shape);
+    if (!everywhere.isIn(row, fixed)) return row;
+    if (isSearched) return everywhere.isIn(key, fixed) ? undefined : everywhere.replace(row, fixed);
+    // An older version of the folds may have copied the text from a table that they no longer read.
+    if (this.#folded.has(table)) this.findings.touchTable(table, offset);
+    else this.findings.addRemaining(table, key);
+    return row;
+  }
+
+  #originOf({ offset, changes, meta }: AnyBatch, names: StoredNames): Origin {
+    const [{ table, key }] = this.#plan.patches;
+    const inTable = changes.filter((change) => names.tableOf(change.table) === table);
+    // A batch that changed others, too, may have their texts.
+    const isOwn = inTable.length === 1 && keyId(table, inTable[0]!.key) === keyId(table, key);
+    if (isOwn && (this.#data.hasDoubtfulText(meta) || changes.some((change) => this.#isDoubtfulCopy(change))))
+      this.#ownBatches.add(offset);
+    return { offset, isOwn: isOwn || this.#ownBatches.has(offset) };
+  }
+
+  #isDoubtfulCopy({ table, after }: AnyChange): boolean {
+    return EVENT_COPIES.has(table) && this.#data.hasDoubtfulText(after);
+  }
+
+  #change(change: AnyChange, offset: number, names: StoredNames): AnyChange | undefined {
+    const { table, key } = change;
+    const before = change.before && this.row(table, key, change.before, offset - 1, names);
+    const after = change.after && this.row(table, key, change.after, offset, names);
+    if (before === change.before && after === change.after) return change;
+    const present = names.tableOf(table)!;
+    this.findings.touchTable(present, offset);
+    if (!this.#folded.has(present) || this.searched.get(present) === Infinity) this.findings.changed.add(offset);
+    if (before === undefined && after === undefined) return undefined;
+    return { table, key, kind: kindOf(before, after), before, after };
+  }
+
+  #event(event: AnyEvent, origin: Origin, names: StoredNames): AnyEvent {
+    const scrubbed = this.#data.event(event, origin, names.versionOf(event.type));
+    if (scrubbed !== event) this.findings.touchEvent(event.type, origin.offset);
+    return scrubbed;
+  }
+
+  #meta(batch: AnyBatch, origin: Origin): Meta {
+    const erases = erasesOf(batch);
+    if (erases === undefined) return this.#data.meta(batch.meta, origin);
+    const { erases: _, ...given } = batch.meta;
+    const meta = this.#data.meta(given, origin);
+    const { old, key, ...rest } = erases;
+    // An erasure of fields names its row, until that goes, too.
+    const isNamed = key !== undefined && !this.patches.isGone(erases.table, key, batch.offset - 1);
+    const named = isNamed && batch.offset < this.last ? this.#data.everywhere.replace(key) : key;
+    if (meta === given && old === undefined && (isNamed ? named === key : key === undefined)) return batch.meta;
+    return { ...meta, erases: isNamed ? { ...rest, key: named } : rest };
+  }
+
+  #createSearch(): ByteSearch {
+    // A declaration may find the key in a number, or compute it.
+    if (this.#hasRules) return EVERYTHING;
+    const patches = this.patches.all.filter(({ table }) => this.#tables.has(table));
+    const rows = rowSearch(patches.map(({ table, key }) => ({ table: this.#tables.get(table)!, key })));
+    const texts = byteSearch(this.#plan.texts.map(({ old }) => old));
+    return (bytes) => rows(bytes) || texts(bytes);
+  }
+}
+
+/** Returns the same list if no item changes. Leaves out those for which `change` returns undefined. */
+function mapChanged<A>(items: readonly A[], change: (item: A) => A | undefined): readonly A[] {
+  const changed = items.map(change);
+  if (changed.every((item, i) => item === items[i])) return items;
+  return changed.filter((item) => item !== undefined);
+}

@@ -1,0 +1,163 @@
+import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import type { WrittenOf } from '../../codecs/standard-schema/standard-types.js';
+import type { DomainEvent, Events } from '../../codecs/definitions/event-types.js';
+import { checkStreamPosition, type StreamExpectation } from '../../txn/expectation.js';
+import type { Emitter } from '../../txn/transaction-types.js';
+
+/** A domain event that has not been emitted yet: its type and data. */
+export type FactOf<E extends Events> = {
+  readonly [N in keyof E & string]: { readonly type: N; readonly data: WrittenOf<E[N]> };
+}[keyof E & string];
+
+/** A fact of any type. */
+export interface AnyFact {
+  readonly type: string;
+  readonly data: unknown;
+}
+
+/** Business logic as three pure functions: which events follow from a command, given the events so far. */
+export interface Decider<S, C, F extends AnyFact> {
+  /** Returns the state of a stream without events. */
+  readonly initialState: () => S;
+  /** Returns the state after an event. It must not throw or modify the old state. */
+  readonly evolve: (state: S, event: F) => S;
+  /** Returns the events that follow from a command: one, several or none. It throws to reject the command. */
+  readonly decide: (command: C, state: S) => F | readonly F[];
+}
+
+/** Options of `decideOn`. */
+export interface DecideOptions<S> {
+  /** What the stream must be like, for example the last position that the caller knows; else `Conflict`. */
+  readonly expect?: StreamExpectation['is'];
+  /**
+   * A saved state and the position it belongs to: only later events are read. With it, older events may have been
+   * removed by retention.
+   */
+  readonly from?: { readonly position: number; readonly state: S };
+}
+
+/** The result of a command. */
+export interface Decided<S, E extends Events> {
+  /** The emitted events, in order. */
+  readonly events: readonly DomainEvent<E>[];
+  /** The state after them. */
+  readonly state: S;
+  /** The last position of the stream after them. */
+  readonly position: number;
+}
+
+/**
+ * Defines a decider, with its types inferred. Run it on a store with `decideOn`, and test it without one with
+ * `specificationOf` from `memoir/testing`.
+ *
+ * @param definition `initialState`, `evolve` and `decide`; see {@link Decider}
+ * @returns the same object
+ * @throws `DefinitionInvalid` if one of them is not a function
+ *
+ * @example
+ * ```ts
+ * import { decider } from 'memoir';
+ *
+ * type Happened = { readonly type: 'Paid'; readonly data: { readonly sum: number } };
+ * const account = decider({
+ *   initialState: () => 0,
+ *   evolve: (balance: number, { data }: Happened) => balance + data.sum,
+ *   decide: (sum: number, balance): Happened[] => (balance + sum < 0 ? [] : [{ type: 'Paid', data: { sum } }]),
+ * });
+ * console.log(account.decide(-5, 3), account.evolve(3, { type: 'Paid', data: { sum: 4 } })); // [] 7
+ * ```
+ */
+export function decider<S, C, F extends AnyFact>(definition: Decider<S, C, F>): Decider<S, C, F> {
+  for (const name of ['initialState', 'evolve', 'decide'] as const) {
+    const given: unknown = (definition as Partial<Decider<S, C, F>> | undefined)?.[name];
+    if (typeof given === 'function') continue;
+    throw new MemoirError('DefinitionInvalid', `decider: ${name} must be a function, got ${show(given)}`, {
+      path: name,
+    });
+  }
+  return definition;
+}
+
+/**
+ * Runs a command on an event stream, within a transaction: computes the stream's state from its events, lets the
+ * decider decide, and emits the resulting events into the stream. Events that were truncated do not count.
+ *
+ * @param tx the transaction; its store must define the decider's events
+ * @param stream the name of the stream, for example `account-7`
+ * @param by the decider
+ * @param command passed to `decide`
+ * @param options `expect`: what the stream must be like; `from`: a saved state; see {@link DecideOptions}
+ * @returns the emitted events, and the state and position of the stream after them
+ * @throws what `decide` and `emit` throw; `Conflict`; `OffsetCompacted` if the stream's first events have been removed
+ *   and `from` is not given
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, decideOn, decider, table, type FactOf } from 'memoir';
+ *
+ * const events = { Deposited: t.strict({ sum: t.number }), Withdrawn: t.strict({ sum: t.number }) };
+ * const tables = { owners: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+ * const store = createStore({ tables, events });
+ * const account = decider({
+ *   initialState: () => 0,
+ *   evolve: (balance: number, { type, data }: FactOf<typeof events>) =>
+ *     type === 'Deposited' ? balance + data.sum : balance - data.sum,
+ *   decide: (sum: number, balance): FactOf<typeof events> => {
+ *     if (balance + sum < 0) throw new Error('insufficient funds');
+ *     return { type: sum < 0 ? 'Withdrawn' : 'Deposited', data: { sum: Math.abs(sum) } };
+ *   },
+ * });
+ * store.transact((tx) => decideOn(tx, 'account-7', account, 10));
+ * const { result } = store.transact((tx) => decideOn(tx, 'account-7', account, -4));
+ * console.log(result.state, result.position, result.events[0]?.type); // 6 2 Withdrawn
+ * ```
+ */
+export function decideOn<E extends Events, S, C, F extends FactOf<E>>(
+  tx: Emitter<E>,
+  stream: string,
+  by: Decider<S, C, F>,
+  command: C,
+  options: DecideOptions<S> = {},
+): Decided<S, E> {
+  checkOptions('decideOn', options, ['expect', 'from']);
+  const { expect, from } = options;
+  const found = tx.stream(stream);
+  if (expect !== undefined) checkStreamPosition(stream, expect, found.head, found.start);
+  if (from !== undefined) checkSavedState(from, found);
+  let state = from === undefined ? by.initialState() : from.state;
+  // The stream may also have events of types that the decider does not know; `evolve` must ignore those.
+  const after = (event: unknown): S => by.evolve(state, event as F);
+  const position = from?.position;
+  for (const event of found.read(position === undefined ? {} : { from: position + 1 })) state = after(event);
+  const decided = by.decide(command, state);
+  const facts = (Array.isArray(decided) ? decided : [decided]) as readonly FactOf<E>[];
+  const events: DomainEvent<E>[] = [];
+  for (const fact of facts) {
+    const { type, data } = checkFact(fact) as FactOf<E>;
+    const event = tx.emit(type, data, { stream });
+    events.push(event);
+    state = after(event);
+  }
+  return { events, state, position: found.head + events.length };
+}
+
+/** Refuses a saved state that is ahead of the stream, and so cannot be of this one. */
+function checkSavedState(from: object, { name, head }: { readonly name: string; readonly head: number }): void {
+  checkOptions('from', from, ['position', 'state']);
+  const { position } = from as { readonly position?: unknown };
+  if (typeof position !== 'number' || !(position > head)) return;
+  throw new MemoirError(
+    'Conflict',
+    `the saved state is of position ${position}, but the stream ${show(name)} ends at ${head}: read it again`,
+    { stream: name, requested: position, actual: head },
+  );
+}
+
+function checkFact(given: unknown): unknown {
+  if (typeof given === 'object' && given !== null && !('then' in given)) return given;
+  throw new MemoirError(
+    'EventInvalid',
+    `decide must return an event { type, data } or an array of events, got ${show(given)}`,
+  );
+}

@@ -1,0 +1,183 @@
+import type { RetainedLog } from '../../log/retained-log.js';
+import { messageOf } from '../../platform/error-message.js';
+import { checkOptions, MemoirError, show, type ErrorFields } from '../../platform/errors.js';
+import type { EventDefinition } from './event.js';
+import { ValueError } from '../../codecs/bytes/value-error.js';
+import { isStackFull, checkStack } from '../../platform/stack-guard.js';
+import { freezePlain, refuseHiddenData, sizeOf } from '../../codecs/values/plain-data.js';
+import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limits.js';
+import type { Normalize } from '../../codecs/values/validate-and-copy.js';
+import type { AnyEvent } from '../../log/batch.js';
+import { handOutEvent } from '../../log/hand-out.js';
+import { LoggedStream, streamEvent, type AnyStreamEvent } from '../../log/streams/event-stream.js';
+import type { Erasures } from '../erasure/erasures.js';
+import type { Committer } from '../../txn/commit/committer.js';
+import { batchTooLarge, type WriteContext } from '../../txn/writes/write-context.js';
+
+/** The event types of a store, by name. */
+export type EventDefinitions = ReadonlyMap<string, EventDefinition>;
+
+type Check = 'validate' | 'normalize';
+
+const NO_OPTIONS = Object.freeze({});
+
+/** The last position of each stream. */
+export type StreamHeads = Pick<ReadonlyMap<string, number>, 'get'>;
+
+/** The events that a transaction has emitted so far, with their positions in their streams. */
+export class EmittedEvents {
+  readonly list: AnyEvent[] = [];
+  readonly #tx: WriteContext;
+  readonly #definitions: EventDefinitions;
+  readonly #heads: StreamHeads;
+  /** The last positions of the streams that this transaction has added to. */
+  readonly #newHeads = new Map<string, number>();
+  /** The first `#indexed` events by stream; made when a stream is read. */
+  #byStream: Map<string, AnyStreamEvent[]> | undefined;
+  #indexed = 0;
+
+  /** @param heads the last position of each stream before the transaction */
+  constructor(tx: WriteContext, definitions: EventDefinitions, heads: StreamHeads) {
+    this.#tx = tx;
+    this.#definitions = definitions;
+    this.#heads = heads;
+  }
+
+  /** The last position of a stream, including the events of this transaction. */
+  headOf(stream: string): number {
+    return this.#newHeads.get(stream) ?? this.#heads.get(stream) ?? 0;
+  }
+
+  /** The events of a stream, as they will be in a batch. Later ones may be added to the result. */
+  inStream(stream: string, batch: Parameters<typeof streamEvent>[0]): readonly AnyStreamEvent[] {
+    for (; this.#indexed < this.list.length; this.#indexed++) {
+      const event = this.list[this.#indexed]!;
+      if (event.stream === undefined) continue;
+      this.#byStream ??= new Map();
+      if (!this.#byStream.has(event.stream)) this.#byStream.set(event.stream, []);
+      this.#byStream.get(event.stream)!.push(streamEvent(batch, event));
+    }
+    return this.#byStream?.get(stream) ?? [];
+  }
+
+  /**
+   * Adds an event. If it is refused, the transaction is as before and can go on.
+   *
+   * @param check `normalize` for data that a Standard Schema has returned, and need not accept
+   */
+  emit(
+    type: unknown,
+    given: unknown,
+    options: { readonly stream?: unknown } = NO_OPTIONS,
+    check: Check = 'validate',
+  ): AnyEvent {
+    const tx = this.#tx;
+    tx.statements++;
+    try {
+      const event = this.#add(type, given, options, check);
+      tx.statements--;
+      return event;
+    } catch (error) {
+      if (isStackFull(error)) throw tx.abort(error);
+      tx.statements--;
+      const { violations } = tx;
+      if (error instanceof MemoirError && violations.at(-1) !== error) violations.push(error);
+      throw error;
+    }
+  }
+
+  #add(type: unknown, given: unknown, options: { readonly stream?: unknown }, check: Check): AnyEvent {
+    const { development } = this.#tx;
+    const definition = this.#definitionOf(type);
+    checkOptions('emit', options, ['stream']);
+    const { stream } = options;
+    if (stream !== undefined) checkStream(stream);
+    const data = this.#normalize(type as string, definition[check], given);
+    checkStack(data);
+    this.#charge(data);
+    // Only now: a getter in the data may itself have emitted an event.
+    const position = stream === undefined ? undefined : this.headOf(stream) + 1;
+    const event: AnyEvent = { type: type as string, data, stream, position };
+    if (development) freezePlain(event);
+    if (stream !== undefined) this.#newHeads.set(stream, position!);
+    this.list.push(event);
+    return handOutEvent(event, development);
+  }
+
+  #definitionOf(type: unknown): EventDefinition {
+    const definition = typeof type === 'string' ? this.#definitions.get(type) : undefined;
+    if (definition !== undefined) return definition;
+    const known = [...this.#definitions.keys()];
+    const advice =
+      known.length === 0 ? 'define it in createStore({ tables, events: { … } })' : `use ${known.join(', ')}`;
+    throw new MemoirError('EventUnknown', `the store has no event type ${show(type)}: ${advice}`, {
+      ...(typeof type === 'string' && { event: type }),
+    });
+  }
+
+  #normalize(event: string, normalize: Normalize, given: unknown): AnyEvent['data'] {
+    const { development, limits } = this.#tx;
+    try {
+      if (development) refuseHiddenData(given, 'EventInvalid');
+      // The smallest object counts as 8 bytes, so data with more objects than this are too large.
+      return normalize(
+        given,
+        new TraversalLimits('EventInvalid', 'BatchTooLarge', limits.batchBytesMax / 8),
+      ) as AnyEvent['data'];
+    } catch (error) {
+      throw refusal(event, blameDepth(error, given, 'EventInvalid'));
+    }
+  }
+
+  /** Counts an event against the limits before it is added. */
+  #charge(data: AnyEvent['data']): void {
+    const tx = this.#tx;
+    const { batchChangesMax, batchBytesMax } = tx.limits;
+    const bytes = tx.bytes + sizeOf(data);
+    if (tx.changes >= batchChangesMax) throw batchTooLarge(tx, 'batchChangesMax', tx.changes + 1);
+    if (bytes > batchBytesMax) throw batchTooLarge(tx, 'batchBytesMax', bytes);
+    tx.changes++;
+    tx.bytes = bytes;
+  }
+}
+
+/** Checks the name of an event stream. @throws `OptionInvalid` */
+export function checkStream(stream: unknown): asserts stream is string {
+  if (typeof stream === 'string' && stream !== '' && stream.isWellFormed()) return;
+  throw new MemoirError('OptionInvalid', `stream must be a non-empty, well-formed string, got ${show(stream)}`);
+}
+
+/** The error for an event whose data could not be read. Getters and proxies can throw anything. */
+export function refusal(event: string, error: unknown): MemoirError {
+  if (error instanceof MemoirError) return error;
+  if (!(error instanceof ValueError)) {
+    const message = show(messageOf(error));
+    return new MemoirError('EventInvalid', `the data of ${event} cannot be read: ${message}`, { event, cause: error });
+  }
+  const path = error.path.join('.');
+  const code = error.code === 'BatchTooLarge' ? error.code : 'EventInvalid';
+  const { cause } = error;
+  const fields: ErrorFields = { event, path, ...(cause !== undefined && { cause }) };
+  return new MemoirError(code, `the data of ${event}: ${path === '' ? 'it' : path} ${error.message}`, fields);
+}
+
+/** Opens a stream. @param head its last position @param own the events that the calling transaction has emitted */
+export type OpenStream = (name: string, head: number, own: readonly AnyStreamEvent[]) => LoggedStream;
+
+/** Opens streams for transactions, which also see the events of pending batches. */
+export function streamOpener(log: RetainedLog, committer: Committer, erasures: Erasures): OpenStream {
+  return (name, head, own) => {
+    const pending = erasures.isRunning ? scrubbedEvents(name, committer, erasures) : committer.pendingEvents.of(name);
+    // A stream reads up to its head, so it need not copy a list that may grow.
+    const { length } = pending;
+    const tail = { at: (index: number) => (index < length ? pending[index] : own[index - length]) };
+    return new LoggedStream({ log, name, head, tail, scrubbed: erasures.scrubbed });
+  };
+}
+
+/** The pending events of a stream, without what the running erasure removes from them. */
+function scrubbedEvents(name: string, committer: Committer, { scrubbed }: Erasures): readonly AnyStreamEvent[] {
+  return Array.from(committer.pendingBatches, scrubbed).flatMap((batch) =>
+    batch.events.filter(({ stream }) => stream === name).map((event) => streamEvent(batch, event)),
+  );
+}

@@ -1,0 +1,117 @@
+import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
+import { isCodec, isObject, type Codec, type TypeOf } from '../../codecs/values/codec.js';
+import { copyGraph } from '../../codecs/values/copy-graph.js';
+import type { EventCodec, EventOptions } from '../../codecs/definitions/event-types.js';
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
+import { checkAliases, withFieldOptions } from '../../codecs/schema/field-options.js';
+import { normalizer, type Normalize } from '../../codecs/values/validate-and-copy.js';
+import { personalRules, type PersonalRule } from '../erasure/personal-fields.js';
+import { dataFields } from '../../codecs/definitions/row-fields.js';
+import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
+import { readSchema, type ReadSchema } from '../../codecs/standard-schema/read-schema.js';
+import type { Schema, StandardInput } from '../../codecs/standard-schema/standard-types.js';
+import type { Shape } from '../../codecs/shapes/shape.js';
+import { checkMigrationSteps, type MigrationStep } from '../../codecs/evolution/migration-steps.js';
+
+export interface EventDefinition {
+  /** Checks and copies data that were emitted before. */
+  readonly normalize: Normalize;
+  /** Checks and copies data that are being emitted. It is `normalize`, unless a Standard Schema has to run. */
+  readonly validate: Normalize;
+  readonly shape: Shape;
+  /** Former names of the type. */
+  readonly aliases: readonly string[];
+  /** The steps to versions 2, 3 …, in order. */
+  readonly migrations: readonly MigrationStep[];
+  /** Undefined if the type does not declare its personal fields. */
+  readonly personal: readonly PersonalRule[] | undefined;
+}
+
+type AnyEventOptions = Omit<EventOptions<unknown>, 'personal'> & { readonly personal?: unknown };
+
+const eventOptions = new WeakMap<object, { readonly schema: ReadSchema; readonly options: AnyEventOptions }>();
+
+/**
+ * Defines an event type with options for reading older logs, or with personal fields. If it needs neither, pass its
+ * codec alone to `events` instead.
+ *
+ * @param codec an io-ts codec or a Standard Schema of an object, as for the rows of a table
+ * @param options former names, defaults for older data, migration steps and personal fields; see {@link EventOptions}
+ * @returns the codec to pass in `events`
+ * @throws `DefinitionInvalid` with the path of the problem and what to do about it
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, event, table } from 'memoir';
+ *
+ * const tables = { orders: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+ * const Placed = t.strict({ order: t.string, currency: t.string });
+ * const OrderPlaced = event(Placed, { aliases: ['Ordered'], fields: { currency: { default: 'EUR' } } });
+ * const store = createStore({ tables, events: { OrderPlaced } });
+ * const { events } = store.transact((tx) => tx.emit('OrderPlaced', { order: 'o1', currency: 'CHF' }));
+ * console.log(events[0]?.data.currency); // CHF
+ * ```
+ */
+export function event<C extends Schema>(
+  codec: C,
+  options: EventOptions<TypeOf<C>>,
+): EventCodec<TypeOf<C>, StandardInput<C>> {
+  const schema = schemaOf('codec', codec);
+  const { name, is, decode, encode } = schema.codec;
+  if (!isObject(options))
+    throw invalid('options', 'the second argument of event() must be { aliases, fields, migrate, personal }');
+  const extra = Object.keys(options).find((key) => !['aliases', 'fields', 'migrate', 'personal'].includes(key));
+  if (extra !== undefined) throw invalid(extra, 'is not an option of event(): use aliases, fields, migrate, personal');
+  const result = Object.freeze({ name, is, decode, encode }) as EventCodec<TypeOf<C>, StandardInput<C>>;
+  eventOptions.set(result, { schema, options: copyGraph(options) });
+  // Compile now, so that errors point to this call.
+  compile(schema, options);
+  return result;
+}
+
+/** Compiles the event types of a store, by name. @throws `DefinitionInvalid` */
+export function eventDefinitionsOf(events: unknown): ReadonlyMap<string, EventDefinition> {
+  if (!isObject(events)) throw invalid('events', `must be an object of codecs by event type, got ${show(events)}`);
+  return new Map(
+    Object.entries(events).map(([name, value]) => {
+      if (name === '' || !name.isWellFormed())
+        throw invalid(`events.${name}`, 'the name must be a non-empty, well-formed string');
+      const schema = schemaOf(`events.${name}`, value);
+      try {
+        return [name, compile(schema, eventOptions.get(value as object)?.options)];
+      } catch (error) {
+        if (!(error instanceof MemoirError) || error.code !== 'DefinitionInvalid') throw error;
+        throw new MemoirError(error.code, `events.${name}: ${error.message}`, { path: `events.${name}`, cause: error });
+      }
+    }),
+  );
+}
+
+/** The codec of the data of an event type, as they are stored. @throws `DefinitionInvalid` */
+export function eventCodecOf(path: string, value: unknown): Codec {
+  return schemaOf(path, value).codec;
+}
+
+function schemaOf(path: string, value: unknown): ReadSchema {
+  const schema = eventOptions.get(value as object)?.schema ?? readSchema(value as Schema);
+  if (isCodec(schema.codec)) return schema;
+  throw invalid(path, `must be an io-ts codec or a Standard Schema of an object, got ${show(value)}`);
+}
+
+function compile({ codec, validate }: ReadSchema, options: AnyEventOptions = {}): EventDefinition {
+  const { aliases = [], fields, migrate, personal } = options;
+  const known = dataFields(codec, 't.strict, t.type or t.partial');
+  try {
+    return {
+      normalize: normalizer(codec),
+      validate: validate ?? normalizer(codec),
+      shape: withFieldOptions(shapeOf(codec), fields, known),
+      aliases: checkAliases('aliases', aliases),
+      migrations: checkMigrationSteps('migrate', migrate),
+      personal: personalRules('personal', personal, [...known.byName.keys()]),
+    };
+  } catch (error) {
+    throw toMemoirError(error, 'codec');
+  }
+}

@@ -1,0 +1,127 @@
+import { MemoirError, show } from '../../../platform/errors.js';
+import { EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
+import { cloneData } from '../../../codecs/values/plain-data.js';
+import { TraversalLimits } from '../../../codecs/values/traversal-limits.js';
+import type { AnyStreamEvent, StreamRange } from '../../../log/streams/event-stream.js';
+import { oldestNeeded, spanOf, type Span } from '../../../log/streams/stream-span.js';
+import { refusal, type EventDefinitions } from '../emitted-events.js';
+import { streamRow, type EventRow, type ReadRow, type StreamRow } from './stream-tables.js';
+
+/** An `EventStream` with events of any type. */
+export interface AnyStream {
+  readonly name: string;
+  readonly head: number;
+  readonly floor: number;
+  read(range?: StreamRange): Iterable<AnyStreamEvent>;
+}
+
+export interface StateStreamSource {
+  readonly name: string;
+  readonly head: number;
+  readonly events: EventDefinitions;
+  readonly rows: ReadRow;
+  /** Has the events from before the stream became state; undefined if they must not be read. */
+  readonly older: AnyStream | undefined;
+  /** The events of the running transaction, which are not in the state yet. */
+  readonly own: readonly AnyStreamEvent[];
+  /** The position before which that transaction has truncated the stream; 1 if it has not. */
+  readonly truncated: () => number;
+}
+
+/** A stream whose events are read from the state. */
+export class StateStream implements AnyStream {
+  readonly name: string;
+  readonly head: number;
+  readonly #source: StateStreamSource;
+  /** The last position before the running transaction. */
+  readonly #storedHead: number;
+
+  constructor(source: StateStreamSource) {
+    ({ name: this.name, head: this.head } = source);
+    this.#source = source;
+    this.#storedHead = source.head - source.own.length;
+  }
+
+  get start(): number {
+    return this.#bounds().start;
+  }
+
+  get floor(): number {
+    const { start, floor } = this.#bounds();
+    const oldest = floor === start ? floor : Math.min(floor, this.#source.older?.floor ?? floor);
+    return Math.min(Math.max(start, oldest), this.head + 1);
+  }
+
+  read(range: StreamRange = {}): Iterable<AnyStreamEvent> {
+    const { start, floor } = this.#bounds();
+    const span = spanOf(range, this.head, start);
+    const oldest = span.limit > 0 ? oldestNeeded(span) : Infinity;
+    if (oldest < floor) this.#older({ from: oldest, to: Math.min(span.to, floor - 1), reverse: false, limit: 1 });
+    return { [Symbol.iterator]: () => this.#events(span) };
+  }
+
+  #bounds(): Pick<StreamRow, 'start' | 'floor'> {
+    const { start, floor } = streamRow(this.#source.rows, this.name, this.#storedHead);
+    const truncated = this.#source.truncated();
+    return { start: Math.max(start, truncated), floor: Math.max(floor, truncated) };
+  }
+
+  *#events({ from, to, reverse, limit }: Span): Generator<AnyStreamEvent, void, undefined> {
+    const { floor } = this.#bounds();
+    const older = { from, to: Math.min(to, floor - 1), reverse, limit };
+    const stored = { from: Math.max(from, floor), to, reverse, limit };
+    let left = limit;
+    for (const part of reverse ? [stored, older] : [older, stored]) {
+      if (left === 0 || part.from > part.to) continue;
+      for (const event of part === older ? this.#older({ ...part, limit: left }) : this.#stored(part)) {
+        yield event;
+        if (--left === 0) return;
+      }
+    }
+  }
+
+  /** Reads events that the state does not have. @throws `OffsetCompacted` */
+  #older(span: Span): Iterable<AnyStreamEvent> {
+    const { older } = this.#source;
+    const oldest = oldestNeeded(span);
+    if (older === undefined || oldest < this.start) throw this.#missing(oldest);
+    return older.read(span);
+  }
+
+  *#stored({ from, to, reverse }: Span): Generator<AnyStreamEvent, void, undefined> {
+    const { rows, own } = this.#source;
+    for (let position = reverse ? to : from; position >= from && position <= to; position += reverse ? -1 : 1) {
+      if (position > this.#storedHead) {
+        yield cloneData(own[position - this.#storedHead - 1]!);
+        continue;
+      }
+      const row = rows(EVENTS_TABLE, [this.name, position]) as EventRow | undefined;
+      // The stream may have been truncated since the last step.
+      if (row === undefined && position < this.#bounds().floor) throw this.#missing(position);
+      const event = row && this.#eventOf(row);
+      if (event !== undefined) yield event;
+    }
+  }
+
+  /** A copy, with the fields of the data in the order of their codec; undefined if the type is not defined. */
+  #eventOf({ offset, at, id, meta, type, data, position }: EventRow): AnyStreamEvent | undefined {
+    const definition = this.#source.events.get(type);
+    if (definition === undefined) return undefined;
+    try {
+      const copy = definition.normalize(data, new TraversalLimits('EventInvalid')) as AnyStreamEvent['data'];
+      return { offset, at, id, meta: cloneData(meta), type, data: copy, position };
+    } catch (error) {
+      throw refusal(type, error);
+    }
+  }
+
+  #missing(position: number): MemoirError {
+    const { name, head, floor, start } = this;
+    const why = position < start ? 'was truncated' : 'is from before the stream became part of the state';
+    return new MemoirError(
+      'OffsetCompacted',
+      `event ${position} of the stream ${show(name)} ${why}; the oldest readable one is ${floor}. Start there`,
+      { stream: name, requested: position, floor, head },
+    );
+  }
+}

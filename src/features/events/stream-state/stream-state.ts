@@ -1,0 +1,92 @@
+import type { AnyChange } from '../../../log/batch.js';
+import { streamEvent, type AnyStreamEvent } from '../../../log/streams/event-stream.js';
+import type { EventDefinitions } from '../emitted-events.js';
+import { streamsSequence } from '../../../txn/metadata/reserved-sequences.js';
+import type { StoreMetadata } from '../../../txn/metadata/store-metadata.js';
+import type { OpenTransaction } from '../../../txn/transaction.js';
+import { changeOf } from '../../../txn/writes/row-change.js';
+import { LocalStream, type HaltCommand } from './local-stream.js';
+import { StateStream, type AnyStream } from './state-stream.js';
+import type { StreamReader } from './stream-reader.js';
+import { optionMissingError, streamRow, type EventRow, type ReadRow } from './stream-tables.js';
+import { addEvent, truncateStream } from './stream-writes.js';
+
+export interface StreamStateSettings {
+  /** Those of the option `streamsAsState`; undefined if the store has no tables for streams. */
+  readonly streamPrefixes: readonly string[] | undefined;
+  readonly events: EventDefinitions;
+  /** Undefined unless the store is that of a state machine. */
+  readonly machine: { readonly halt: HaltCommand } | undefined;
+}
+
+/** Knows which streams are part of the state, opens them, and stores their events. */
+export class StreamState implements StreamReader {
+  readonly #settings: StreamStateSettings;
+  readonly #metadata: StoreMetadata;
+  /** The prefixes that the next batch records. In a state machine, only an entry can do that. */
+  readonly #own: readonly string[];
+
+  /** @param metadata includes pending batches */
+  constructor(settings: StreamStateSettings, metadata: StoreMetadata) {
+    this.#settings = settings;
+    this.#metadata = metadata;
+    this.#own = settings.machine === undefined ? (settings.streamPrefixes ?? []) : [];
+  }
+
+  /** @throws `SchemaIncompatible` if the state has streams, and the store has no tables for them */
+  checkOption(recorded = this.#metadata.streamPrefixes): void {
+    if (recorded.length > 0 && this.#settings.streamPrefixes === undefined) throw optionMissingError(recorded);
+  }
+
+  includes(stream: string): boolean {
+    this.checkOption();
+    const isPrefix = (prefix: string): boolean => stream.startsWith(prefix);
+    return this.#metadata.streamPrefixes.some(isPrefix) || this.#own.some(isPrefix);
+  }
+
+  startOf(stream: string, rows: ReadRow): number {
+    return this.includes(stream) ? streamRow(rows, stream, 0).start : 1;
+  }
+
+  /** Opens a stream outside of transactions. @param logged the same stream, read from the log */
+  open(logged: AnyStream, rows: ReadRow): AnyStream {
+    const { name, head } = logged;
+    if (!this.includes(name)) return logged;
+    const { events } = this.#settings;
+    return new StateStream({ name, head, events, rows, older: logged, own: [], truncated: () => 1 });
+  }
+
+  openIn(logged: AnyStream, rows: ReadRow, own: readonly AnyStreamEvent[], truncated: () => number): AnyStream {
+    const { name, head } = logged;
+    const { events, machine } = this.#settings;
+    if (!this.includes(name)) return machine === undefined ? logged : new LocalStream(logged, machine.halt);
+    const older = machine === undefined ? logged : undefined;
+    return new StateStream({ name, head, events, rows, older, own, truncated });
+  }
+
+  /** Records in a batch which streams are state from its offset on, if the log does not say so yet. */
+  recordPrefixes(tx: OpenTransaction, prefixes = this.#own): void {
+    this.checkOption();
+    const recorded = this.#metadata.streamPrefixes;
+    for (const prefix of prefixes)
+      if (!recorded.includes(prefix)) tx.recordSequence(streamsSequence(prefix), tx.offset);
+  }
+
+  /** Stores the events and truncations of a transaction. Returns the given changes, followed by those that it made. */
+  record(tx: OpenTransaction, changes: readonly AnyChange[]): readonly AnyChange[] {
+    if (this.#settings.streamPrefixes === undefined) return changes;
+    const { engine, events = [], truncations = [] } = tx;
+    const { savepoint } = engine;
+    for (const event of events) {
+      const { stream } = event;
+      if (stream !== undefined && this.includes(stream)) addEvent(tx, this.rowOf(stream, streamEvent(tx, event)));
+    }
+    for (const [stream, before] of truncations) truncateStream(tx, stream, before);
+    return engine.savepoint === savepoint ? changes : changes.concat(engine.changes(changeOf, savepoint));
+  }
+
+  rowOf(stream: string, { position, offset, at, id, meta, type, data }: AnyStreamEvent): EventRow {
+    const version = this.#settings.events.get(type)!.migrations.length + 1;
+    return { stream, position, offset, at, id, meta, type, version, data };
+  }
+}

@@ -1,0 +1,78 @@
+import { show } from '../../../platform/errors.js';
+import { toMemoirError } from '../../../codecs/bytes/value-error.js';
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
+import { freezePlain } from '../../../codecs/values/plain-data.js';
+import { TraversalLimits } from '../../../codecs/values/traversal-limits.js';
+import type { AnyChange } from '../../../log/batch.js';
+import type { OpenTransaction } from '../../../txn/transaction.js';
+import { rowsOf, streamRow, STREAMS_TABLE, type EventRow, type StreamRow } from './stream-tables.js';
+
+// These writes are not statements: an event has been counted against the limits when it was emitted, and only the
+// size of a log's entries limits a truncation.
+
+/** Events from before a stream became state: all that it has from one position to another. */
+export interface OlderEvents {
+  readonly stream: string;
+  readonly from: number;
+  readonly to: number;
+  readonly events: readonly EventRow[];
+}
+
+/** Stores the next event of a stream. */
+export function addEvent(tx: OpenTransaction, event: EventRow): void {
+  const { stream, position } = event;
+  if (rowsOf(tx.engine)(STREAMS_TABLE, [stream]) === undefined)
+    put(tx, STREAMS_TABLE, { stream, start: 1, floor: position });
+  put(tx, EVENTS_TABLE, event);
+}
+
+/** Stores older events, unless there would be a gap between them and those of the state. */
+export function addOlderEvents(tx: OpenTransaction, { stream, from, to, events }: OlderEvents): void {
+  const { start, floor } = presentRow(tx, stream);
+  const first = Math.max(from, start);
+  if (first >= floor || to < floor - 1) return;
+  for (const event of events)
+    if (event.position >= first && event.position < floor) put(tx, EVENTS_TABLE, { ...event, stream });
+  put(tx, STREAMS_TABLE, { stream, start, floor: first });
+}
+
+/** Removes the events before a position. */
+export function truncateStream(tx: OpenTransaction, stream: string, before: number): void {
+  const { floor } = presentRow(tx, stream);
+  const table = tx.engine.tables.get(EVENTS_TABLE)!;
+  for (let position = floor; position < before; position++) {
+    const row = table.rowByKey([stream, position]);
+    if (row === undefined) continue;
+    tx.bytes += table.rowSize.of(row);
+    tx.engine.remove(table, table.slotOf([stream, position]));
+  }
+  put(tx, STREAMS_TABLE, { stream, start: before, floor: Math.max(floor, before) });
+}
+
+/** The first stream that changes have truncated or deleted. */
+export function truncatedStream(changes: readonly AnyChange[]): string | undefined {
+  const isTruncation = ({ table, before, after }: AnyChange): boolean =>
+    table === STREAMS_TABLE && after !== undefined && after['start'] !== (before?.['start'] ?? 1);
+  return changes.find(isTruncation)?.key as string | undefined;
+}
+
+function presentRow(tx: OpenTransaction, stream: string): StreamRow {
+  return streamRow(rowsOf(tx.engine), stream, tx.emitted.headOf(stream));
+}
+
+function put(tx: OpenTransaction, name: string, given: EventRow | StreamRow): void {
+  const table = tx.engine.tables.get(name)!;
+  let row: Row;
+  try {
+    row = table.definition.normalize(given, new TraversalLimits('EventInvalid')) as Row;
+  } catch (error) {
+    throw toMemoirError(error, `an event of the stream ${show(given.stream)}`);
+  }
+  if (tx.development) freezePlain(row);
+  table.prepare(row);
+  table.checkKeyLength(row);
+  const key = table.keyOf(row);
+  tx.bytes += table.rowSize.of(row);
+  tx.engine.put(table, key, table.slotOf(key), row);
+}

@@ -1,0 +1,54 @@
+import { MemoirError, show } from '../../../platform/errors.js';
+import type { AnyStreamEvent, StreamRange } from '../../../log/streams/event-stream.js';
+import { StateStream, type AnyStream } from './state-stream.js';
+
+/** What a stream needs of its transaction. */
+export interface StreamOwner {
+  readonly emitted: { headOf(stream: string): number };
+  truncate(stream: string, before: number): void;
+}
+
+/** The result of `tx.stream`. `WritableEventStream` is its public type. */
+export class TransactionStream implements AnyStream {
+  readonly name: string;
+  readonly head: number;
+  readonly #stream: AnyStream;
+  readonly #tx: StreamOwner;
+
+  constructor(stream: AnyStream, tx: StreamOwner) {
+    ({ name: this.name, head: this.head } = stream);
+    this.#stream = stream;
+    this.#tx = tx;
+  }
+
+  get start(): number {
+    return this.#stream instanceof StateStream ? this.#stream.start : 1;
+  }
+
+  get floor(): number {
+    return this.#stream.floor;
+  }
+
+  read(range?: StreamRange): Iterable<AnyStreamEvent> {
+    return this.#stream.read(range);
+  }
+
+  truncate(before: unknown): void {
+    const { name } = this;
+    const head = this.#tx.emitted.headOf(name);
+    if (!(this.#stream instanceof StateStream)) {
+      const problem = `the stream ${show(name)} cannot be truncated or deleted, because it is not part of the state`;
+      const advice = 'add it to `streamsAsState`; in a state machine, also propose its `setupEntries()`';
+      throw new MemoirError('OptionInvalid', `${problem}: ${advice}`, { stream: name });
+    }
+    if (typeof before !== 'number' || !Number.isInteger(before) || before < 0 || before > head + 1) {
+      const problem = `the stream ${show(name)} can be truncated before a position up to ${head + 1}`;
+      throw new MemoirError('RangeInvalid', `${problem}, got ${show(before)}`, { stream: name, head });
+    }
+    if (before > this.start) this.#tx.truncate(name, before);
+  }
+
+  delete(): void {
+    this.truncate(this.#tx.emitted.headOf(this.name) + 1);
+  }
+}

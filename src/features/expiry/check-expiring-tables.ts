@@ -1,0 +1,29 @@
+import { invalidDefinition as invalid } from '../../platform/errors.js';
+import type { TableReference } from '../references/references.js';
+
+/**
+ * Refuses references that would keep a row from being deleted when it expires: those to its table, and those to the
+ * tables whose rows are deleted together with it.
+ *
+ * @throws `DefinitionInvalid`
+ */
+export function checkExpiringTables(
+  expiring: readonly { readonly name: string }[],
+  references: readonly TableReference[],
+): void {
+  for (const { name } of expiring) {
+    const deleted = new Set([name]);
+    for (const target of deleted) {
+      for (const reference of references) {
+        if (reference.target !== target || reference.onDelete === 'setNull') continue;
+        const { table, name: own, onDelete } = reference;
+        if (onDelete === 'cascade') deleted.add(table);
+        else
+          throw invalid(
+            `tables.${table}.references.${own}.onDelete`,
+            `must be 'cascade' or 'setNull', because rows of ${target} are deleted when ${name} expire`,
+          );
+      }
+    }
+  }
+}

@@ -1,0 +1,165 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { isStackFull } from '../../platform/stack-guard.js';
+import type { Engine } from '../../projections/tables/engine.js';
+import type { ExpiringTable } from './expiring-table.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import { deleteRows } from '../references/delete-referrers.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import { ExpiryClock, type ExpiryClockParts } from './expiry-clock.js';
+import { stuckRowError, StuckRowGuard, type StuckRow } from './stuck-rows.js';
+
+export interface ExpirerParts extends ExpiryClockParts {
+  readonly engine: Engine;
+  /** `transactions` if rows may only be deleted by the next transaction, and by its time. */
+  readonly expiry: 'timer' | 'transactions';
+}
+
+/** The most expired rows that are deleted in the batch of a transaction. If there are more, others go before it. */
+const ROWS_MAX = 1024;
+
+/** A batch that only deletes expired rows ends when it has as many changes, or this size in bytes. */
+const BYTES_MAX = 2 ** 20;
+
+/** Deletes rows that have expired, within transactions. */
+export class Expirer {
+  readonly #parts: ExpirerParts;
+  #clock: ExpiryClock | undefined;
+  /** When the next row expired, as of the last call of `next`. */
+  #next = Infinity;
+  /** Rows that could not be deleted, which has been reported. */
+  readonly #reported = new WeakSet<Row>();
+  /** The rows that the last transaction could not delete. */
+  #stuck: StuckRow[] = [];
+  #isPaused = false;
+
+  constructor(parts: ExpirerParts) {
+    this.#parts = parts;
+  }
+
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  /** Lets transactions run that must find the rows which were there a moment ago. */
+  pauseDuring<A>(work: () => A): A {
+    this.#isPaused = true;
+    try {
+      return work();
+    } finally {
+      this.#isPaused = false;
+    }
+  }
+
+  /** The most due rows that a transaction deletes in its own batch. */
+  get rowsMax(): number {
+    return this.#parts.expiry === 'timer' ? ROWS_MAX : Infinity;
+  }
+
+  /** When the next row expires, in ms since 1970; Infinity if none does. */
+  next(): number {
+    const { engine, expiry } = this.#parts;
+    let next = Infinity;
+    for (const table of engine.expiring ?? []) next = Math.min(next, table.next(engine.tables));
+    if (this.#next === Infinity && next < Infinity && expiry === 'timer') {
+      this.#clock ??= new ExpiryClock(this.#parts);
+      this.#clock.follow();
+    }
+    return (this.#next = next);
+  }
+
+  /** True if more rows than this are due at the time of a transaction. */
+  hasMore(rows: number, at: number): boolean {
+    if (this.next() > at || rows === Infinity) return false;
+    const { engine } = this.#parts;
+    const time = this.timeFor(at);
+    return engine.expiring!.reduce((sum, table) => sum + table.count(engine.tables, time), 0) > rows;
+  }
+
+  /** Notices a jump of the clock. Call it now and then. */
+  checkClock(at: number): void {
+    this.#clock?.timeFor(at);
+  }
+
+  /** Lets rows expire by the present time, after the clock has jumped to it. */
+  confirmClock(at: number): void {
+    this.#clock?.confirm(at);
+  }
+
+  /**
+   * Deletes the rows that are due at the time of a transaction. They do not count against its limits.
+   *
+   * @param isPortion true to stop when there are enough changes for a batch
+   */
+  expire(tx: OpenTransaction, isPortion = false): void {
+    const { engine } = this.#parts;
+    // What `next` remembers is right as long as the transaction has written nothing.
+    if (this.#isPaused) return;
+    if (this.#stuck.length > 0) this.#stuck = [];
+    if (engine.savepoint === 0 && this.next() > tx.at) return;
+    const time = this.timeFor(tx.at);
+    const { bytes, changes } = tx;
+    const deleted = { bytes: 0, changes: 0 };
+    for (const expiring of engine.expiring!) {
+      const table = engine.tables.get(expiring.name)!;
+      for (const slot of dueSlots(expiring, table, engine.tables, time)) {
+        if (isPortion && (deleted.changes >= ROWS_MAX || deleted.bytes >= BYTES_MAX)) break;
+        [tx.bytes, tx.changes] = [0, 0];
+        this.#delete(tx, table, slot);
+        deleted.bytes += tx.bytes;
+        deleted.changes += tx.changes;
+      }
+    }
+    [tx.bytes, tx.changes] = [bytes, changes];
+    tx.expired = { writes: isPortion ? 0 : engine.savepoint, bytes: deleted.bytes };
+    tx.readSet = this.guard(tx.version);
+  }
+
+  /** A read set that refuses to read the expired rows which could not be deleted; undefined if there are none. */
+  guard(version: number): StuckRowGuard | undefined {
+    return this.#stuck.length === 0 ? undefined : new StuckRowGuard(this.#stuck, version);
+  }
+
+  /** Deletes a row and applies the `onDelete` of references. If that fails, the row remains, so that others can run. */
+  #delete(tx: OpenTransaction, table: TableState, slot: number): void {
+    const row = table.rows.at(slot)!;
+    const key = table.keyOf(row);
+    const { savepoint } = tx.engine;
+    try {
+      deleteRows(tx, table, [key]);
+    } catch (cause) {
+      if (isStackFull(cause)) throw tx.abort(cause);
+      tx.engine.rollback(savepoint);
+      [tx.bytes, tx.changes] = [0, 0];
+      const stuck = { table, key, row, cause };
+      this.#stuck.push(stuck);
+      if (this.#reported.has(row)) return;
+      this.#reported.add(row);
+      this.#parts.onError(stuckRowError(stuck, row));
+    }
+  }
+
+  /** The time by which rows expire in a transaction with this time. */
+  timeFor(at: number): number {
+    return this.#clock?.timeFor(at) ?? at;
+  }
+}
+
+/** The slots of all due rows. The caller deletes each row before it takes the next slot, or leaves it. */
+function* dueSlots(
+  expiring: ExpiringTable,
+  { rows }: TableState,
+  tables: Engine['tables'],
+  time: number,
+): Generator<number> {
+  let kept = 0;
+  for (;;) {
+    const slots = expiring.due(tables, time, kept);
+    if (slots.length === 0) return;
+    for (const slot of slots) {
+      // The deletion of another row may have caused that of this one.
+      if (rows.at(slot) === undefined) continue;
+      yield slot;
+      if (rows.at(slot) !== undefined) kept++;
+    }
+  }
+}

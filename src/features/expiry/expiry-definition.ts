@@ -1,0 +1,28 @@
+import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import type { Codec } from '../../codecs/values/codec.js';
+import { checkIndex } from '../../codecs/definitions/check-index.js';
+import { compileIndex, type IndexDefinition } from '../../codecs/definitions/index-definition.js';
+import { keyTypesOf } from '../../codecs/definitions/key-types.js';
+import { checkField, type RowFields } from '../../codecs/definitions/row-fields.js';
+
+/** Validates the name of the field that says when a row expires. @throws `DefinitionInvalid` */
+export function checkExpires(value: unknown, codec: Codec, fields: RowFields): string | undefined {
+  if (value === undefined) return undefined;
+  checkField('expires', value, fields);
+  const types = [...keyTypesOf(codec, value as string)];
+  const isTime = types.length === 1 && ['Date', 'number', 'unknown'].includes(types[0]!);
+  if (isTime) return value as string;
+  const found = types.length === 0 ? 'has no values' : `is ${types.join(' or ')}`;
+  throw invalid('expires', `must name a field of Dates, or one of milliseconds, but ${show(value)} ${found}`);
+}
+
+/** The index that has the rows of a table in the order in which they expire. Rows without a time are not in it. */
+export function expiryIndex(field: string, fields: RowFields): IndexDefinition {
+  const isNullable = fields.byName.get(field)!.some(({ codec }) => codec.is(null));
+  const name = expiryIndexName(field);
+  return compileIndex(name, checkIndex(name, { on: [field], sparse: isNullable ? 'null' : true }, fields));
+}
+
+export function expiryIndexName(field: string): string {
+  return `expires.${field}`;
+}

@@ -1,0 +1,138 @@
+import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { ConsumerPosition, PositionStore, ReadableLog } from '../../log/byte-log.js';
+import type { Marker } from '../../log/streams/cursor.js';
+import type { PositionTracker } from '../../log/streams/stream-iterator.js';
+import type { AnyStreamOptions } from '../../log/streams/streams.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+import { limitOrDefault } from '../../full-store/full-settings.js';
+import { NamedConsumer, type HoldLimit } from './named-consumer.js';
+import { PositionSaver } from './position-saver.js';
+
+export interface NamedFollowOptions extends AnyStreamOptions {
+  readonly name?: unknown;
+  readonly holdLimit?: { readonly bytes?: unknown; readonly ageMs?: unknown };
+}
+
+/** Followers whose positions are stored with the log. Passes the events of the store to each, and saves the changes. */
+export class NamedConsumers {
+  readonly #storage: PositionStore;
+  readonly #loaded: readonly ConsumerPosition[];
+  readonly #consumers = new Map<string, NamedConsumer>();
+  #parts: StoreParts | undefined;
+  /** Undefined until the store is open, and once it is being closed: then nothing is written. */
+  #saver: PositionSaver | undefined;
+  #closed: Promise<void> | undefined;
+
+  private constructor(storage: PositionStore, loaded: readonly ConsumerPosition[]) {
+    this.#storage = storage;
+    this.#loaded = loaded;
+  }
+
+  static async load(storage: PositionStore, { lineage, head }: ReadableLog): Promise<NamedConsumers> {
+    const checked = (position: ConsumerPosition): ConsumerPosition =>
+      position.lineage === lineage && position.offset <= head ? position : { ...position, status: 'invalid' };
+    return new NamedConsumers(storage, (await storage.load()).map(checked));
+  }
+
+  /** The oldest batch that recovery has to load for a consumer; Infinity if there is none. */
+  get oldestHeld(): number {
+    const held = this.#loaded.filter(({ status = 'held' }) => status === 'held');
+    return held.reduce((oldest, { offset }) => Math.min(oldest, offset + 1), Infinity);
+  }
+
+  /** Call before batches are recovered, so that retention keeps those that are needed. */
+  attach(parts: StoreParts): void {
+    this.#parts = parts;
+    for (const position of this.#loaded) this.#consumers.set(position.name, new NamedConsumer(parts, position));
+    // At once, since a synchronous store does not return to the event loop between transactions.
+    parts.retention.onTrim = () => {
+      for (const consumer of this.#consumers.values()) if (consumer.applyLimits()) this.#saver?.saveLater();
+    };
+  }
+
+  /** Call once the store is open. */
+  start(): void {
+    const { log, feed, settings } = this.#parts!;
+    const positions = (): ConsumerPosition[] => [...this.#consumers.values()].map((one) => one.storedPosition);
+    this.#saver = new PositionSaver(this.#storage, positions, settings.onError);
+    // The log may grow beyond a position that it has lost, which would then look valid.
+    if (this.#loaded.some(({ status, lineage }) => status === 'invalid' && lineage === log.lineage))
+      this.#saver.saveSoon();
+    let { discontinuities } = log;
+    const reset = (): void => {
+      for (const consumer of this.#consumers.values()) consumer.restore(log.discontinuities !== discontinuities);
+      ({ discontinuities } = log);
+      if (this.#consumers.size > 0) this.#saver?.saveSoon();
+    };
+    feed.add({ deliver: () => undefined, end: () => undefined, reset });
+  }
+
+  list(): readonly ConsumerPosition[] {
+    return [...this.#consumers.values()].map(({ position }) => position);
+  }
+
+  async remove(name: string): Promise<void> {
+    this.#parts!.streams.checkOpen();
+    const consumer = this.#consumers.get(name);
+    if (consumer === undefined) throw new MemoirError('OptionInvalid', `there is no consumer ${show(name)}`);
+    consumer.remove();
+    this.#consumers.delete(name);
+    await this.#saver?.save();
+  }
+
+  follow({ name, holdLimit = {}, ...options }: NamedFollowOptions): AsyncIterableIterator<AnyBatch | Marker> {
+    const { streams, settings } = this.#parts!;
+    streams.checkOpen();
+    if (typeof name !== 'string' || name === '')
+      throw new MemoirError('OptionInvalid', `name must be a string that is not empty, got ${show(name)}`);
+    if (options.hold !== true) throw new MemoirError('OptionInvalid', 'name needs { hold: true }');
+    checkOptions('holdLimit', holdLimit, ['bytes', 'ageMs']);
+    const tracker = this.#tracker(name, {
+      maxBytes: limitOrDefault('holdLimit.bytes', holdLimit.bytes, settings.pinnedBytesMax / 2),
+      maxAgeMs: limitOrDefault('holdLimit.ageMs', holdLimit.ageMs, Infinity),
+    });
+    // The consumer holds the batches, also while no iterator does.
+    const plan = { ...options, label: name, hold: false };
+    const known = this.#consumers.get(name);
+    if (known === undefined) return streams.follow(plan, tracker);
+    try {
+      return streams.follow({ ...plan, from: known.nextOffset() }, tracker);
+    } catch (error) {
+      throw known.explain(error);
+    }
+  }
+
+  /** Ends the iterations, and writes the positions for the last time. */
+  async close(): Promise<void> {
+    this.#closed ??= this.#saver?.close();
+    this.#saver = undefined;
+    await this.#closed;
+  }
+
+  /** Connects an iterator with the consumer of a name, which is created if it is new. */
+  #tracker(name: string, limit: HoldLimit): PositionTracker {
+    const parts = this.#parts!;
+    const isClosed = (): boolean => this.#saver === undefined;
+    let consumer: NamedConsumer;
+    return {
+      get isClosed(): boolean {
+        return isClosed();
+      },
+      begin: (offset) => {
+        const { lineage } = parts.log;
+        consumer = this.#consumers.get(name) ?? new NamedConsumer(parts, { name, lineage, offset, ...limit });
+        consumer.begin(limit);
+        // Without `from`, a new consumer that a crash has lost would skip the batches up to the restart.
+        if (this.#consumers.has(name)) this.#saver?.saveLater();
+        else this.#saver?.saveSoon();
+        this.#consumers.set(name, consumer);
+      },
+      advance: (offset) => {
+        if (this.#saver !== undefined && consumer.advance(offset)) this.#saver.saveLater();
+      },
+      explain: (error) => consumer.explain(error),
+      end: () => consumer.end(),
+    };
+  }
+}

@@ -1,0 +1,61 @@
+import { isCompacted, lineageChangedError } from '../../log/position.js';
+import type { Abort } from '../../platform/abort.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { slicedPacer, type Pacer } from '../../platform/pacer.js';
+import { platform } from '../../platform/platform.js';
+import { runSteps, type Steps } from '../../platform/steps.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+
+/** Ends an attempt whose batches have been replaced by the same ones without erased values. */
+class Outdated extends Error {}
+
+/** Reads the past in time slices, while the store is written to. */
+export class SlicedRead {
+  readonly pacer: Pacer = slicedPacer(platform);
+  readonly #parts: StoreParts;
+  readonly #signal: Abort | undefined;
+  readonly #lineage: string;
+  readonly #discontinuities: number;
+
+  constructor(parts: StoreParts, signal: Abort | undefined) {
+    if (signal !== undefined && typeof (signal as Partial<Abort> | null)?.aborted !== 'boolean')
+      throw new MemoirError('OptionInvalid', `signal must be an AbortSignal, got ${show(signal)}`, { path: 'signal' });
+    parts.liveQueries.refuseUntrackedRead();
+    this.#parts = parts;
+    this.#signal = signal;
+    ({ lineage: this.#lineage, discontinuities: this.#discontinuities } = parts.log);
+  }
+
+  /**
+   * Runs work to its end. It begins again after an erasure, so that its result has no erased values, and if it finds
+   * that the log has removed batches that it was going to read.
+   *
+   * @throws (rejects) `WaitAborted`; `LineageChanged` if the store is restored to other content
+   */
+  async run<A>(work: (pacer: Pacer) => Steps<A>): Promise<A> {
+    const { retained } = this.#parts;
+    for (;;) {
+      this.#check();
+      const { version } = retained;
+      const floor = retained.archive?.floor;
+      try {
+        return await runSteps(work(this.pacer), () => {
+          this.#check();
+          if (retained.version !== version) throw new Outdated();
+        });
+      } catch (error) {
+        // An erasure or a restore changes the log before the store knows of it.
+        if (error instanceof MemoirError && error.code !== 'WaitAborted')
+          await this.#parts.streams.stored?.whenStable?.();
+        const isOvertaken = isCompacted(error) && retained.archive?.floor !== floor;
+        if (retained.version === version && !isOvertaken) throw error;
+      }
+    }
+  }
+
+  #check(): void {
+    const { log } = this.#parts;
+    if (this.#signal?.aborted === true) throw new MemoirError('WaitAborted', 'the read was aborted by its signal');
+    if (log.discontinuities !== this.#discontinuities) throw lineageChangedError(log, this.#lineage);
+  }
+}

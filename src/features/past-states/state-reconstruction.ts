@@ -1,0 +1,202 @@
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
+import type { Feed, Listener } from '../../log/memory/feed.js';
+import { MemoirError } from '../../platform/errors.js';
+import { SYNC, type Pacer } from '../../platform/pacer.js';
+import { runStepsNow, type Steps } from '../../platform/steps.js';
+import type { TableIndex } from '../../projections/indexes/table-index.js';
+import type { PinnedState } from '../../projections/queries/view.js';
+import { Engine } from '../../projections/tables/engine.js';
+import { Checkpoints, type CheckpointParts } from './checkpoints.js';
+import { ReplayedRange } from './replayed-range.js';
+import type { HistorySettings } from '../../projections/history/retention.js';
+import { stateSources, type StateSource, type StateSourceParts } from './state-sources.js';
+
+export interface StateReconstructionParts extends CheckpointParts, StateSourceParts {
+  readonly feed: Feed;
+  readonly history: HistorySettings;
+}
+
+/** Each cached range is a copy of the tables, with the row versions of up to `checkpointEvery` batches. */
+const RANGES_MAX = 2;
+
+/** After this many snapshots that cannot be loaded, a state is rebuilt without one. */
+const FAILED_SNAPSHOTS_MAX = 4;
+
+/** Errors that end a rebuild, whatever state it has started from. */
+const FINAL: readonly unknown[] = ['WaitAborted', 'LineageChanged', 'NestedTransaction', 'Defect'];
+
+/**
+ * Rebuilds past states whose row versions are not in the store's engine: loads the nearest available state into another
+ * engine, and replays the batches from there. Each engine has a range of states and is cached, since a reader often
+ * asks for a neighbouring state next.
+ */
+export class StateReconstruction implements Listener {
+  readonly checkpoints: Checkpoints;
+  readonly #parts: StateReconstructionParts;
+  /** The most recently used one comes first. */
+  #ranges: readonly ReplayedRange[] = [];
+  #isBusy = false;
+  /** Increases when states that were rebuilt before must no longer be shown. */
+  generation = 0;
+  /** Unsubscribes from the feed. Set while there are cached ranges. */
+  #unsubscribe: (() => void) | undefined;
+
+  constructor(parts: StateReconstructionParts) {
+    this.#parts = parts;
+    this.checkpoints = new Checkpoints(parts);
+    // Without a limit of `history.batches`, all states stay in memory and checkpoints are not needed.
+    if (parts.history.batches !== Infinity) parts.feed.add(this.checkpoints);
+  }
+
+  get rangeCount(): number {
+    return this.#ranges.length;
+  }
+
+  /** The state at an offset; the log must have the next batch. It shares no tables with the store: release nothing. */
+  stateAt(offset: number): PinnedState {
+    return runStepsNow(this.rebuild(offset, SYNC));
+  }
+
+  /** The same, with pauses if the pacer allows them. */
+  *rebuild(offset: number, pacer: Pacer): Steps<PinnedState> {
+    const range = yield* this.#withoutCallbacks(this.#rangeWith(offset, pacer), pacer);
+    this.#ranges = [range, ...this.#ranges.filter((other) => other !== range)].slice(0, RANGES_MAX);
+    this.#unsubscribe ??= this.#parts.feed.add(this);
+    return range.stateAt(offset);
+  }
+
+  /** A range with only the state at an offset, which `skipTo` moves in one direction. It belongs to the caller. */
+  *movableState(offset: number, isForward: boolean, pacer: Pacer): Steps<ReplayedRange> {
+    const { engine, indexes } = yield* this.#withoutCallbacks(this.#newRange(offset, 0, pacer), pacer);
+    return new ReplayedRange(engine, indexes, offset, isForward ? Infinity : -Infinity);
+  }
+
+  /** True if a range has the tables and indexes that a view at an offset can read. */
+  canShow(offset: number, { indexes }: ReplayedRange): boolean {
+    return isSame(indexes, this.#indexesAt(offset));
+  }
+
+  /**
+   * Runs work that calls the callbacks of table definitions, which must not start such work themselves. Work that
+   * pauses has its range to itself, so nothing can disturb it.
+   */
+  *#withoutCallbacks<A>(work: Steps<A>, { isSync }: Pacer): Steps<A> {
+    if (!isSync) return yield* work;
+    if (this.#isBusy) throw new MemoirError('NestedTransaction', 'a table callback used asOf; it may only use its row');
+    this.#isBusy = true;
+    try {
+      return yield* work;
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
+  /** Call when values were erased from batches: the rebuilt states may have them. */
+  forget(): void {
+    this.generation++;
+    this.#keep([]);
+    this.checkpoints.reset();
+    this.#parts.retained.archive?.forget();
+  }
+
+  check(): void {
+    for (const { engine } of this.#ranges) engine.check();
+  }
+
+  deliver(): void {
+    this.trim();
+  }
+
+  trim(): void {
+    this.checkpoints.trim();
+    this.#keep(this.#ranges.filter(({ newest }) => newest >= this.#parts.retained.retainedFrom - 1));
+  }
+
+  reset(): void {
+    this.#keep([]);
+  }
+
+  end(): void {
+    // A closed store can still be read.
+  }
+
+  #keep(ranges: readonly ReplayedRange[]): void {
+    this.#ranges = ranges;
+    if (ranges.length > 0) return;
+    this.#unsubscribe?.();
+    this.#unsubscribe = undefined;
+  }
+
+  *#rangeWith(offset: number, pacer: Pacer): Steps<ReplayedRange> {
+    const { retained, retention } = this.#parts;
+    const { checkpointEvery } = retention;
+    if (retained.archive !== undefined) yield* retained.archive.inspectState(offset, pacer);
+    const ranges = this.#ranges.filter((range) => this.canShow(offset, range));
+    const cached = ranges.find((one) => one.has(offset));
+    if (cached !== undefined) return cached;
+    // A range can be extended only if the log still has the batch after it.
+    const near = ranges.find(
+      (one) => one.newest >= retained.floorFor(pacer) - 1 && one.canReach(offset, checkpointEvery),
+    );
+    if (near === undefined) return yield* this.#newRange(offset, checkpointEvery, pacer);
+    // No other reader may extend it meanwhile.
+    this.#ranges = this.#ranges.filter((other) => other !== near);
+    yield* near.extendTo(offset, retained.reader(pacer));
+    return near;
+  }
+
+  /**
+   * A range that ends at an offset. If the nearest state is of no use, or the batches from there cannot be read, it
+   * tries others.
+   *
+   * @param length the most states that it keeps before the one at the offset
+   */
+  *#newRange(offset: number, length: number, pacer: Pacer): Steps<ReplayedRange> {
+    const cached = { ranges: this.#ranges, checkpoints: this.checkpoints.all };
+    const indexes = this.#indexesAt(offset);
+    const failures: unknown[] = [];
+    const blockedSides = new Set<number>();
+    for (const source of yield* stateSources(this.#parts, cached, offset, pacer)) {
+      const { offset: start, isStored = false } = source;
+      const side = Math.sign(start - offset);
+      if (blockedSides.has(side) || (isStored && failures.length >= FAILED_SNAPSHOTS_MAX)) continue;
+      // Rows from before an index was added may not fit it; they were gone when it was added.
+      if (side < 0 && this.#indexesAt(start).length < indexes.length) continue;
+      let range: ReplayedRange | undefined;
+      try {
+        range = new ReplayedRange(yield* this.#load(source, offset), indexes, start, offset);
+        const batches = this.#parts.retained.reader(pacer);
+        if (Math.abs(start - offset) > length) yield* range.skipTo(offset + side * length, batches);
+        yield* range.extendTo(offset, batches);
+        return range;
+      } catch (thrown) {
+        const error = toMemoirError(thrown, `the checkpoint at offset ${start}`);
+        if (!(error instanceof MemoirError) || FINAL.includes(error.code)) throw thrown;
+        // The error of a batch tells more than that of a snapshot.
+        failures.splice(range === undefined ? failures.length : blockedSides.size, 0, error);
+        if (range !== undefined) blockedSides.add(side);
+      }
+    }
+    throw failures[0];
+  }
+
+  /** An engine with the rows of a source, and the indexes that a view at an offset can read. */
+  *#load(source: StateSource, offset: number): Steps<Engine> {
+    const { engine: current } = this.#parts;
+    const engine = new Engine(current.definitionsAt(offset), current.filterRows);
+    for (const [name, { registry }] of engine.tables) registry.delegateTo(current.tables.get(name)!.registry, offset);
+    // An index may have become unique after this offset, so rows that share a key are allowed.
+    engine.trackDuplicates();
+    yield* source.load(engine);
+    return engine;
+  }
+
+  /** The indexes of all tables that a view at an offset can read. */
+  #indexesAt(offset: number): readonly TableIndex[] {
+    return [...this.#parts.engine.tables.values()].flatMap(({ registry }) => registry.readableAt(offset));
+  }
+}
+
+function isSame(some: readonly TableIndex[], others: readonly TableIndex[]): boolean {
+  return some.length === others.length && some.every((index, i) => index === others[i]);
+}

@@ -1,0 +1,100 @@
+import type { OffsetRange } from '../../log/archive.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { handOutBatch } from '../../log/hand-out.js';
+import { lineageChangedError, offsetOf, type Position } from '../../log/position.js';
+import type { Abort } from '../../platform/abort.js';
+import { checkOptions } from '../../platform/errors.js';
+import { SYNC, type Pacer } from '../../platform/pacer.js';
+import { runStepsNow, type Steps } from '../../platform/steps.js';
+import { StateCursor } from './state-cursor.js';
+import type { ViewFacade } from '../../projections/queries/view.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+import { SlicedRead } from './sliced-read.js';
+
+/** `Step` without the types of the tables. */
+export interface AnyStep {
+  readonly batch: AnyBatch;
+  readonly view: ViewFacade;
+}
+
+/** Options of `steps`, unchecked. */
+export interface AnyStepsRange {
+  readonly from?: number | Position;
+  readonly to?: number | Position;
+}
+
+/** The batches between two offsets, each with the state after it. Every iteration reads them lazily. */
+export function stepsOf(parts: StoreParts, range: AnyStepsRange): Iterable<AnyStep> {
+  checkOptions('steps', range, ['from', 'to']);
+  const offsets = offsetsOf(parts, range, SYNC);
+  return {
+    *[Symbol.iterator]() {
+      const { lineage, discontinuities } = parts.log;
+      const stepTo = stepper(parts, offsets, SYNC);
+      for (const offset of each(offsets)) {
+        // After a restore, the offsets may belong to other batches.
+        if (parts.log.discontinuities !== discontinuities) throw lineageChangedError(parts.log, lineage);
+        yield* closingAfter(runStepsNow(stepTo(offset)));
+      }
+    },
+  };
+}
+
+/** The same in time slices. */
+export function stepsInSlices(
+  parts: StoreParts,
+  range: AnyStepsRange & { readonly signal?: Abort },
+): AsyncIterable<AnyStep> {
+  checkOptions('stepsAsync', range, ['from', 'to', 'signal']);
+  const read = new SlicedRead(parts, range.signal);
+  const offsets = offsetsOf(parts, range, read.pacer);
+  return {
+    async *[Symbol.asyncIterator]() {
+      const stepTo = stepper(parts, offsets, read.pacer);
+      for (const offset of each(offsets)) yield* closingAfter(await read.run(() => stepTo(offset)));
+    },
+  };
+}
+
+/** Returns undefined if there are no steps. */
+function offsetsOf({ retained }: StoreParts, range: AnyStepsRange, pacer: Pacer): OffsetRange | undefined {
+  const { head } = retained;
+  // As in `changes`, offset 0 means the first batch.
+  const to = Math.max(1, offsetOf(retained, range.to ?? head));
+  const usual = retained.startFor(pacer);
+  const from = Math.max(1, offsetOf(retained, range.from ?? (to < usual ? retained.floorFor(pacer) : usual)));
+  // There is nothing after the head yet, and no batch at the head of a store that was started from a snapshot.
+  if (from === head + 1 || (from === head && retained.retainedFrom > head)) return undefined;
+  retained.checkBatch(from, pacer);
+  retained.checkBatch(to, pacer);
+  return { from, to };
+}
+
+function* each(offsets: OffsetRange | undefined): Generator<number> {
+  if (offsets === undefined) return;
+  const { from, to } = offsets;
+  const direction = from <= to ? 1 : -1;
+  for (let offset = from; offset !== to + direction; offset += direction) yield offset;
+}
+
+/** Returns a function that reads one step after the other. */
+function stepper(
+  parts: StoreParts,
+  offsets: OffsetRange | undefined,
+  pacer: Pacer,
+): (offset: number) => Steps<AnyStep> {
+  const cursor = new StateCursor(parts, offsets === undefined || offsets.from <= offsets.to, 'steps()', pacer);
+  const batches = parts.retained.reader(pacer);
+  return function* (offset) {
+    const batch = handOutBatch(yield* batches.at(offset), parts.settings.development);
+    return { batch, view: parts.views.on(yield* cursor.moveTo(offset)) };
+  };
+}
+
+function* closingAfter(step: AnyStep): Generator<AnyStep, void, undefined> {
+  try {
+    yield step;
+  } finally {
+    step.view.close();
+  }
+}

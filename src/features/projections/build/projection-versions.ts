@@ -1,0 +1,52 @@
+import { MemoirError } from '../../../platform/errors.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import { versionSequence } from '../../../txn/metadata/reserved-sequences.js';
+
+/** What a snapshot says about projections. */
+export interface SnapshotVersions {
+  sequences: ReadonlyMap<string, number>;
+  /** The tables that it contains. */
+  readonly tables: ReadonlySet<string>;
+}
+
+/**
+ * The tables of a projection, and those of other projections that it reads. If stored rows of such a source cannot be
+ * read, its rebuild inserts all rows, and this projection would fold them a second time.
+ */
+export function derivedTablesOf(
+  { tables, sources }: ProjectionDefinition,
+  all: readonly ProjectionDefinition[],
+): readonly string[] {
+  return [...tables.keys(), ...[...sources.keys()].filter((name) => all.some((one) => one.tables.has(name)))];
+}
+
+/**
+ * Removes the versions of projections whose tables the snapshot does not contain. That happens if it was made by a
+ * store without these projections, on a log that had them.
+ */
+export function forgetMissingTables(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
+  const missing = projections.filter((one) =>
+    derivedTablesOf(one, projections).some((name) => !state.tables.has(name)),
+  );
+  if (missing.length === 0) return;
+  const names = new Set(missing.map(({ name }) => versionSequence(name)));
+  state.sequences = new Map([...state.sequences].filter(([name]) => !names.has(name)));
+}
+
+/** Refuses a state that was not made by these versions of the projections. @throws `ProjectionStale` */
+export function refuseOutdated(
+  projections: readonly ProjectionDefinition[],
+  sequences: ReadonlyMap<string, number>,
+): void {
+  for (const { name, version } of projections) {
+    const found = sequences.get(versionSequence(name));
+    if (found === version) continue;
+    const what = found === undefined ? 'does not contain' : `contains version ${found} of`;
+    throw new MemoirError(
+      'ProjectionStale',
+      `the state ${what} the projection ${name}, and version ${version} is needed: open it with the old version and ` +
+        'call `rebuild`, or open the store on its log, which rebuilds it',
+      { projection: name },
+    );
+  }
+}

@@ -1,0 +1,60 @@
+import { platform } from '../../platform/platform.js';
+import type { ProjectionDefinition } from './definition/projection.js';
+import { Engine } from '../../projections/tables/engine.js';
+import { StandaloneProjection } from './build/standalone-projection.js';
+import { OnlineBuild, type OnlineBuildPlan } from './build/online-build.js';
+import { loadLastFolded } from '../../full-store/projected/last-folded.js';
+import type { StoreWriter } from '../../store/store-writer.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+
+/** Default length of a time slice of building, in milliseconds. */
+export const SLICE_MS = 8;
+
+/**
+ * Bytes of batches that may arrive while building holds a view of the store. With 16 times as many, writers were a
+ * third slower: their removed index entries had to be kept in the history for that view.
+ */
+const ROUND_BYTES = 2 * 2 ** 20;
+
+export type Pace = Pick<OnlineBuildPlan, 'sliceMs' | 'signal' | 'wait' | 'retryPolicy'>;
+
+/** The state of a projection before it has folded anything. */
+export function emptyState(
+  { settings }: StoreParts,
+  definition: ProjectionDefinition,
+  definitions: Engine['definitions'],
+): StandaloneProjection {
+  return new StandaloneProjection({ engine: new Engine(definitions, settings.filterRows), definition, settings });
+}
+
+/** True if a projection can be built from what the store still has. */
+export function canBuild(
+  { retained: log }: StoreParts,
+  writer: Pick<StoreWriter, 'readOlder'> | undefined,
+  { from }: ProjectionDefinition,
+): boolean {
+  return from === 'rows' || hasWholeLog(log, writer);
+}
+
+function hasWholeLog(log: StoreParts['retained'], writer: Pick<StoreWriter, 'readOlder'> | undefined): boolean {
+  return log.floor === 1 || writer?.readOlder(log.head) !== undefined;
+}
+
+/** Prepares to build a projection of a store from its rows or its log, while the store is written to. */
+export function newBuild(
+  parts: StoreParts,
+  writer: Pick<StoreWriter, 'readOlder'> | undefined,
+  state: StandaloneProjection,
+  pace: Pace,
+): OnlineBuild {
+  const { engine, retained: log, views, streams, retention, settings, transactions } = parts;
+  return new OnlineBuild(state, {
+    ...{ log, views, tables: engine.tables, turns: platform, ...pace },
+    guard: () => streams.checkOpen(),
+    forbidTransactions: (work) => transactions.forbidDuring(work),
+    older: () => writer?.readOlder(log.head),
+    loadState: () => loadLastFolded(parts, state),
+    bytesSince: (offset) => retention.versions.bytesBetween(offset, log.head),
+    roundBytes: Math.min(ROUND_BYTES, settings.pinnedBytesMax / 8),
+  });
+}

@@ -1,0 +1,80 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { prefixInterval } from '../../codecs/keys/key-range.js';
+import type { Key } from '../../codecs/keys/key.js';
+import type { MemoirError } from '../../platform/errors.js';
+import { tupleOf, type AnyChange } from '../../log/batch.js';
+import type { Engine } from '../../projections/tables/engine.js';
+import {
+  firstReferrer,
+  isSameReference,
+  missingKey,
+  referencedKey,
+  type References,
+  type TableReference,
+} from './references.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import type { WriteContext } from '../../txn/writes/write-context.js';
+import { missingRowError, stillReferencedError } from './reference-errors.js';
+
+type Tables = Engine['tables'];
+
+/** Checks the references of a row that a statement has written. @throws `RowInvalid` */
+export function checkWrittenRow(
+  { engine: { tables, references }, readSet }: Pick<WriteContext, 'engine' | 'readSet'>,
+  table: TableState,
+  before: Row | undefined,
+  row: Row,
+): void {
+  for (const reference of references?.from(table.name) ?? []) {
+    if (readSet !== undefined && (before === undefined || !isSameReference(reference, before, row))) {
+      const key = referencedKey(reference, row);
+      if (key !== undefined) readSet.add(tables.get(reference.target)!.primary, prefixInterval(key));
+    }
+    if (reference.deferrable) continue;
+    const error = brokenBy(tables, reference, before, row);
+    if (error !== undefined) throw error;
+  }
+}
+
+/** The error if a row that a statement or transaction has deleted is still referred to. */
+export function referrerError(tables: Tables, reference: TableReference, key: Key): MemoirError | undefined {
+  const row = firstReferrer(tables, reference, key);
+  if (row === undefined) return undefined;
+  const referrer = tables.get(reference.table)!.keyOf(row);
+  return stillReferencedError({ reference, row, key: referrer, referenced: key });
+}
+
+/** Checks the references that were not checked at each statement, by the net changes of a transaction. */
+export function deferredError(
+  { engine, referenceChecks }: Pick<WriteContext, 'engine' | 'referenceChecks'>,
+  references: References,
+  changes: readonly AnyChange[],
+): MemoirError | undefined {
+  const { tables } = engine;
+  const isForAll = referenceChecks === 'end';
+  if (!isForAll && !references.hasDeferrable) return undefined;
+  for (const { table, key, before, after } of changes) {
+    for (const reference of after === undefined ? references.to(table) : references.from(table)) {
+      if (!isForAll && !reference.deferrable) continue;
+      const error =
+        after === undefined
+          ? referrerError(tables, reference, tupleOf(key))
+          : brokenBy(tables, reference, before, after);
+      if (error !== undefined) return error;
+    }
+  }
+  return undefined;
+}
+
+/** A row whose reference has not changed is not checked: it may have been broken before there was the reference. */
+function brokenBy(
+  tables: Tables,
+  reference: TableReference,
+  before: Row | undefined,
+  row: Row,
+): MemoirError | undefined {
+  if (before !== undefined && isSameReference(reference, before, row)) return undefined;
+  const referenced = missingKey(tables, reference, row);
+  if (referenced === undefined) return undefined;
+  return missingRowError({ reference, row, key: tables.get(reference.table)!.keyOf(row), referenced });
+}

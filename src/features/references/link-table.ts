@@ -1,0 +1,123 @@
+import { messageOf } from '../../platform/error-message.js';
+import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { PRIMARY } from '../../codecs/definitions/check-index.js';
+import type { ReferenceDefinition } from './check-reference.js';
+import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
+import { expiryIndex } from '../expiry/expiry-definition.js';
+import { keyTypesOf } from '../../codecs/definitions/key-types.js';
+import { rowFields } from '../../codecs/definitions/row-fields.js';
+import { compileAddedIndex, definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
+import type { Table } from '../../codecs/definitions/table-types.js';
+import type { ProjectionDefinition } from '../projections/definition/projection.js';
+import type { TableReference } from './references.js';
+
+/** The tables of a store that references can name. */
+export interface LinkableTables {
+  readonly tables: ReadonlyMap<string, Table>;
+  readonly projections: readonly ProjectionDefinition[];
+}
+
+export interface LinkedTable {
+  /** With the indexes that the references and `expires` need. */
+  readonly definition: TableDefinition;
+  readonly references: readonly TableReference[];
+}
+
+/** Finds the tables that the references of a table name, and indexes for them. @throws `DefinitionInvalid` */
+export function linkTable(table: string, definition: TableDefinition, store: LinkableTables): LinkedTable {
+  const indexes = [...definition.indexes];
+  const references = definition.references.map((reference): TableReference => {
+    const { name, fields, onDelete, deferrable, existing } = reference;
+    const path = `tables.${table}.references.${name}`;
+    const target = reference.to === undefined ? table : targetOf(`${path}.to`, reference.to, store);
+    checkKeyTypes(path, reference, definition, definitionOf(target, store.tables.get(target)!));
+    const index =
+      fittingIndex(fields, indexes, definition.primaryKey) ?? addIndex(path, reference, definition, indexes);
+    return { name, fields, onDelete, deferrable, existing, table, target, ...index };
+  });
+  const { codec, expires } = definition;
+  if (expires !== undefined) {
+    const index = expiryIndex(expires, rowFields(codec));
+    if (indexes.some(({ name }) => name === index.name))
+      throw invalid(`tables.${table}.expires`, `needs an index that is called ${index.name}: rename yours`);
+    indexes.push(index);
+  }
+  const hasNewIndexes = indexes.length > definition.indexes.length;
+  return { definition: hasNewIndexes ? { ...definition, indexes } : definition, references };
+}
+
+function targetOf(path: string, to: () => unknown, { tables, projections }: LinkableTables): string {
+  let target: unknown;
+  try {
+    target = to();
+  } catch (cause) {
+    throw invalid(path, `threw ${show(messageOf(cause))}: return a table that is defined by now`);
+  }
+  const names = [...tables].filter(([, table]) => table === target).map(([name]) => name);
+  if (names.length === 1) return names[0]!;
+  if (names.length > 1)
+    throw invalid(path, `the store has this table under the names ${names.join(', ')}: define one for each name`);
+  const definition = definitionOf('', target as Table, path);
+  const owner = projections.find((one) => [...one.tables.values()].includes(definition));
+  if (owner !== undefined)
+    throw invalid(path, `the table belongs to the projection ${owner.name}, whose rows cannot be referenced`);
+  throw invalid(path, `the store does not have this table: it has ${[...tables.keys()].join(', ')}`);
+}
+
+type IndexForReference = Pick<TableReference, 'index' | 'order' | 'isOrdered'>;
+
+/** An index that has an entry for every row that refers to another, and whose keys begin with the fields. */
+function fittingIndex(
+  fields: readonly string[],
+  indexes: readonly IndexDefinition[],
+  primaryKey: readonly string[],
+): IndexForReference | undefined {
+  const begins = (named: readonly string[]): boolean => {
+    const first = named.slice(0, fields.length);
+    return first.length === fields.length && fields.every((field) => first.includes(field));
+  };
+  if (begins(primaryKey)) return { index: PRIMARY, order: orderOf(primaryKey, fields), isOrdered: true };
+  const found = indexes.find(({ kind, named, partial, sparse, fold }) => {
+    // A sparse index lacks rows without a value in a further field. `fold` tells whether the index is in lower case.
+    const isComplete = !partial && fold('A') === 'A' && (!sparse || named.length === fields.length);
+    return kind === 'on' && isComplete && begins(named);
+  });
+  if (found === undefined) return undefined;
+  const { name, named } = found;
+  return { index: name, order: orderOf(named, fields), isOrdered: named.length === fields.length };
+}
+
+function orderOf(named: readonly string[], fields: readonly string[]): readonly number[] {
+  return named.slice(0, fields.length).map((field) => fields.indexOf(field));
+}
+
+function addIndex(
+  path: string,
+  { name, fields }: ReferenceDefinition,
+  definition: TableDefinition,
+  indexes: IndexDefinition[],
+): IndexForReference {
+  const index = `references.${name}`;
+  if (indexes.some((one) => one.name === index))
+    throw invalid(path, `needs an index that is called ${index}: rename the index that has this name`);
+  indexes.push(compileAddedIndex(definition, index, { on: fields, sparse: true }));
+  return { index, order: fields.map((_, i) => i), isOrdered: true };
+}
+
+/** Compares the fields with the primary key that they hold, as far as the codecs tell their types. */
+function checkKeyTypes(
+  path: string,
+  { fields }: ReferenceDefinition,
+  own: TableDefinition,
+  { codec, primaryKey }: TableDefinition,
+): void {
+  if (fields.length !== primaryKey.length)
+    throw invalid(`${path}.fields`, `must hold the primary key, which has the fields ${primaryKey.join(', ')}`);
+  fields.forEach((field, i) => {
+    const held = keyTypesOf(own.codec, field);
+    const wanted = keyTypesOf(codec, primaryKey[i]!);
+    if (held.has('unknown') || wanted.has('unknown') || [...held].some((type) => wanted.has(type))) return;
+    const types = `${[...held].join(' or ')}, but ${primaryKey[i]} is ${[...wanted].join(' or ')}`;
+    throw invalid(`${path}.fields`, `the types differ: ${field} is ${types}`);
+  });
+}

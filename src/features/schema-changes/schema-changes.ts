@@ -1,0 +1,161 @@
+import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
+import { PRIMARY } from '../../codecs/definitions/check-index.js';
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { expiryIndexName } from '../expiry/expiry-definition.js';
+import { compileAddedIndex } from '../../codecs/definitions/table.js';
+import { checkTableName } from '../../codecs/definitions/check-table-name.js';
+import type { Table } from '../../codecs/definitions/table-types.js';
+import type { Abort } from '../../platform/abort.js';
+import type { Engine } from '../../projections/tables/engine.js';
+import type { IndexBuild } from '../../projections/indexes/index-build.js';
+import type { LiveQueries } from '../../projections/queries/live/live-queries.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import type { Committer } from '../../txn/commit/committer.js';
+import type { Projector } from '../projections/projector.js';
+import type { TransactionRunner } from '../../txn/transaction-runner.js';
+import { checkAddedRows } from '../references/check-added-rows.js';
+import type { TableConstraints } from '../../full-store/table-constraints.js';
+
+export interface SchemaChangesParts {
+  readonly engine: Engine;
+  readonly constraints: TableConstraints;
+  readonly onError: (error: unknown) => void;
+  readonly committer: Committer;
+  readonly liveQueries: LiveQueries;
+  readonly projector: Projector | undefined;
+  readonly transactions: TransactionRunner;
+  /** @throws `StoreClosed` */
+  readonly checkOpen: () => void;
+  /** Adds a new table to views, transactions and streams. */
+  readonly onTableAdded: (name: string) => void;
+  /** Yields to the event loop. */
+  readonly pause: () => Promise<void>;
+  /** A monotonic clock, in milliseconds. */
+  readonly elapsed: () => number;
+}
+
+/** Options of `addIndex`. */
+export interface AddIndexOptions {
+  /** Length of a time slice, in ms, after which the event loop continues. Default: 8. */
+  readonly budgetMs?: number;
+  /** Aborts the build. The store is then as it was before. */
+  readonly signal?: Abort;
+}
+
+/**
+ * Changes the schema of a store while it is in use. Definitions are local to a store and not in its log: a new table or
+ * index has no history, and a dropped index is removed from history, too.
+ */
+export class SchemaChanges {
+  readonly #parts: SchemaChangesParts;
+
+  constructor(parts: SchemaChangesParts) {
+    this.#parts = parts;
+  }
+
+  /** Builds an index in time slices. Views can read it from the head at which it is complete. */
+  async addIndex(table: string, name: string, spec: unknown, options: AddIndexOptions): Promise<void> {
+    checkOptions('addIndex', options, ['budgetMs', 'signal']);
+    const { budgetMs = 8, signal } = options;
+    if (typeof budgetMs !== 'number' || !(budgetMs > 0)) {
+      throw new MemoirError(
+        'OptionInvalid',
+        `budgetMs must be a number of milliseconds above 0, got ${show(budgetMs)}`,
+      );
+    }
+    this.#checkCallable();
+    const { committer, pause } = this.#parts;
+    const state = this.#tableNamed(table);
+    const plan = compileAddedIndex(state.definition, name, spec);
+    state.registry.assertNameFree(name);
+    const build = state.build(plan, committer.version);
+    let done = false;
+    try {
+      while (!done) {
+        await pause();
+        this.#parts.checkOpen();
+        // A restore replaces the table, and an abort is reported in the same way.
+        if (signal?.aborted === true || this.#parts.engine.tables.get(table) !== state) throw aborted(table, name);
+        done = this.#slice(build, budgetMs);
+      }
+    } finally {
+      if (!done) state.registry.removeBuild(build);
+    }
+    // The index contains the rows of pending batches, so only views that include these batches can read it.
+    state.registry.publish(build, { offset: committer.head, version: committer.version });
+    try {
+      await committer.waitForPending(false);
+    } catch (error) {
+      const current = this.#parts.engine.tables.get(table);
+      // The pending batches failed because of a restore, and the restored table has this index.
+      if (current !== state && current?.registry.all.some((index) => index.plan === plan) === true) return;
+      state.registry.discard(build.index);
+      this.#parts.liveQueries.onIndexDropped(build.index);
+      throw error;
+    }
+  }
+
+  /** Drops an index and reruns the live queries that read it. */
+  dropIndex(table: string, name: string): void {
+    this.#checkCallable();
+    const { registry, definition } = this.#tableNamed(table);
+    const index = registry.find(name, Infinity);
+    if (index.plan.name === PRIMARY) {
+      throw invalidDefinition(`indexes.${PRIMARY}`, `the primary key of table ${table} cannot be dropped`);
+    }
+    const user = this.#parts.engine.references?.from(table).find((reference) => reference.index === name);
+    if (user !== undefined) {
+      const advice = `keep it, or define the table with another index that begins with ${user.fields.join(', ')}`;
+      throw invalidDefinition(`indexes.${name}`, `the reference ${user.name} of ${table} needs this index: ${advice}`);
+    }
+    if (definition.expires !== undefined && name === expiryIndexName(definition.expires))
+      throw invalidDefinition(`indexes.${name}`, `\`expires\` of the table ${table} needs this index`);
+    const projection = this.#parts.projector?.readerOf(table, index.plan);
+    if (projection !== undefined) {
+      const advice = 'keep it, or first rebuild the projection with folds and `indexes` that do without it';
+      throw invalidDefinition(`indexes.${name}`, `the projection ${projection} needs this index: ${advice}`);
+    }
+    registry.drop(index);
+    this.#parts.liveQueries.onIndexDropped(index);
+  }
+
+  /** Adds an empty table. @param rows the rows that it will get, which are checked against its references */
+  addTable(name: string, table: Table, rows: readonly Row[]): void {
+    this.#checkCallable();
+    const { engine, constraints, onError, onTableAdded } = this.#parts;
+    checkTableName(name);
+    if (engine.tables.has(name))
+      throw invalidDefinition(`tables.${name}`, 'the store already has this table: choose another name');
+    const linked = constraints.link(name, table);
+    checkAddedRows(engine, name, linked, rows, onError);
+    engine.addTable(name, constraints.addTable(name, table, linked));
+    constraints.enforceIn(engine);
+    onTableAdded(name);
+  }
+
+  #checkCallable(): void {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    this.#parts.checkOpen();
+    this.#parts.transactions.checkNotNested();
+  }
+
+  /** Callbacks of the index definition must not write to the store. */
+  #slice(build: IndexBuild, budgetMs: number): boolean {
+    const { transactions, elapsed } = this.#parts;
+    const end = elapsed() + budgetMs;
+    return transactions.forbidDuring(() => build.advance(() => elapsed() >= end));
+  }
+
+  #tableNamed(name: string): TableState {
+    const table = this.#parts.engine.tables.get(name);
+    if (table === undefined) throw new MemoirError('OptionInvalid', `the store has no table ${show(name)}`);
+    return table;
+  }
+}
+
+function aborted(table: string, index: string): MemoirError {
+  return new MemoirError('WaitAborted', `the build of index ${table}.${index} was aborted: nothing has changed`, {
+    table,
+    index,
+  });
+}

@@ -1,0 +1,260 @@
+import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
+import { beginBlock, BLOCK_OVERHEAD_BYTES_MAX, blockOf, containerHead } from '../../codecs/bytes/avro-container.js';
+import { crc32c } from '../../codecs/bytes/crc32c.js';
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
+import { tableLabel, StateHash } from '../../codecs/values/state-hash.js';
+import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
+import type { RowCoder } from '../../codecs/schema/byte-codec.js';
+import type { AnyBatch, RememberedId } from '../../log/batch.js';
+import { writeSequences } from '../../log/format/batch-coder.js';
+import { dependencyNotes, hashedSequences } from '../../log/format/dependency-sequences.js';
+import { SETTING_PREFIX, type SnapshotLayout } from '../../log/format/snapshot-layout.js';
+import type { UnknownTables } from '../encoding/unknown-tables.js';
+
+type Row = Readonly<Record<string, unknown>>;
+
+/** The rows of a snapshot. */
+export interface SnapshotView {
+  readonly lineage: string;
+  readonly offset: number;
+  /** `scan` returns the rows of a table in the order of their primary keys. */
+  reader(table: string): { scan(): Iterable<Row> };
+}
+
+/** The content of a snapshot, all of it captured at the same offset. */
+export interface SnapshotState {
+  readonly view: SnapshotView;
+  /** The time of the newest batch; −Infinity if there is none. */
+  readonly at: number;
+  readonly sequences: ReadonlyMap<string, number>;
+  /** The last position of each event stream. */
+  readonly streams: ReadonlyMap<string, number>;
+  readonly unknown: UnknownTables;
+  /** The remembered ids that callers gave, in the order of their offsets. */
+  readonly ids: Iterable<RememberedId>;
+  /** The newest batch, if it is known. */
+  readonly newest: AnyBatch | undefined;
+}
+
+/** Approximate size of a block. It does not depend on timing, so that equal states have equal bytes. */
+const BLOCK_BYTES = 1 << 16;
+
+/** The bytes after which the caller can pause: a pause after each row would take as long as encoding a short one. */
+const STEP_BYTES = 1 << 12;
+
+/** Encodes a snapshot. Yields its header and blocks, and undefined between them, so that the caller can pause. */
+export function* encodeSnapshot(current: SnapshotLayout, state: SnapshotState): Generator<Uint8Array | undefined> {
+  const layout = current.inFormat(oldestFormatFor(state));
+  const { lineage, offset } = state.view;
+  const head = containerHead(layout.avro, {
+    ...layout.notes({ lineage, offset }),
+    ...dependencyNotes(state.sequences),
+  });
+  const blocks = new Blocks(head.sync, crc32c(head.bytes));
+  yield head.bytes;
+  const hash = new StateHash();
+  const rows = yield* writeEntries(layout, { ...state, sequences: hashedSequences(state.sequences) }, blocks, hash);
+  if (blocks.entries > 0) yield blocks.end();
+  const { to } = blocks;
+  to.long(layout.footerBranch);
+  to.long(rows);
+  to.fixed(hash.digest());
+  to.uint32(blocks.crc);
+  blocks.entries = 1;
+  yield blocks.end();
+}
+
+/** Collects entries into blocks. */
+class Blocks {
+  /** The entries of the current block. */
+  readonly to = new ByteWriter(2 * BLOCK_BYTES);
+  entries = 0;
+  /** The checksum of the header and all finished blocks. */
+  crc: number;
+  readonly #sync: Uint8Array;
+  /** The beginning of a block with a long entry. A single buffer would have to grow, which takes long. */
+  #parts: Uint8Array[] = [];
+  /** The size of the current block at which `next()` must be yielded. */
+  #stopAt = STEP_BYTES;
+
+  constructor(sync: Uint8Array, crc: number) {
+    this.#sync = sync;
+    this.crc = crc;
+  }
+
+  /** Called between two parts of an entry, which may be long. */
+  continueEntry(): void {
+    if (this.to.at < BLOCK_BYTES) return;
+    this.#parts.push(this.to.since(0));
+    this.to.at = 0;
+  }
+
+  get isInParts(): boolean {
+    return this.#parts.length > 0;
+  }
+
+  /** Ends an entry. Returns true if `next()` must be yielded. */
+  endEntry(): boolean {
+    this.entries++;
+    return this.isDue;
+  }
+
+  /** True if `next()` must be yielded, for a full block or a pause. */
+  get isDue(): boolean {
+    return this.isInParts || this.to.at >= this.#stopAt;
+  }
+
+  /** Returns the current block if it is full. */
+  next(): Uint8Array | undefined {
+    const { at } = this.to;
+    if (at >= BLOCK_BYTES) return this.end();
+    this.#stopAt = Math.min(at + STEP_BYTES, BLOCK_BYTES);
+    return undefined;
+  }
+
+  end(): Uint8Array {
+    const { to } = this;
+    const block = blockOf(this.entries, to.bytes.subarray(0, to.at), this.#sync);
+    this.crc = crc32c(block, 0, block.length, this.crc);
+    to.at = this.entries = 0;
+    this.#stopAt = STEP_BYTES;
+    return block;
+  }
+
+  /** Ends a block that has parts, and returns it in parts. */
+  *endParts(): Generator<Uint8Array> {
+    const parts = [...this.#parts, this.to.since(0)];
+    const head = new ByteWriter(BLOCK_OVERHEAD_BYTES_MAX);
+    const size = parts.reduce((sum, { length }) => sum + length, 0);
+    beginBlock(head, this.entries, size);
+    this.#parts = [];
+    this.to.at = this.entries = 0;
+    this.#stopAt = STEP_BYTES;
+    // The caller may transfer the memory of a part, so each has its own.
+    for (const part of [head.since(0), ...parts, this.#sync.slice()]) {
+      this.crc = crc32c(part, 0, part.length, this.crc);
+      yield part;
+    }
+  }
+}
+
+/** The rows whose memory is read at once. */
+const GROUP = 16;
+
+/** Keeps the results of `prefetch` from being optimised away. */
+const sink = new Float64Array(1);
+
+/** Returns the rows in groups, whose memory is read beforehand: rows in the order of their keys are far apart. */
+function* inGroups<A>(rows: Iterable<A>, prefetch?: RowCoder['prefetch']): Generator<readonly A[]> {
+  let group: A[] = [];
+  for (const row of rows) {
+    if (group.push(row) < GROUP) continue;
+    if (prefetch !== undefined) sink[0] = prefetch(group);
+    yield group;
+    group = [];
+  }
+  yield group;
+}
+
+/** Writes all entries. Returns the number of rows. */
+function* writeEntries(
+  layout: SnapshotLayout,
+  { view, at, sequences, streams, unknown, newest, ids }: SnapshotState,
+  blocks: Blocks,
+  hash: StateHash,
+): Generator<Uint8Array | undefined, number> {
+  const { to } = blocks;
+  let rows = 0;
+  to.long(layout.stateBranch);
+  to.long(view.offset);
+  to.long(at === -Infinity ? 0 : 1);
+  if (at !== -Infinity) to.long(at);
+  writeSequences(sequences, to);
+  for (const sequence of sequences) hash.add('sequence', sequence);
+  if (layout.schema.events !== undefined) writeSequences(streams, to);
+  for (const stream of streams) hash.add('stream', stream);
+  if (blocks.endEntry()) yield blocks.next();
+  for (const [i, { name }] of layout.schema.tables.entries()) {
+    const table = { coder: layout.coders[i]!, branch: layout.rowBranch(i), label: tableLabel(name) };
+    const all = unknown.rowsOf(name) ?? view.reader(name).scan();
+    for (const group of inGroups(all, table.coder.prefetch)) {
+      for (let next = 0; next < group.length;) {
+        try {
+          next = writeRows(group, next, table, blocks, hash);
+        } catch (error) {
+          throw toMemoirError(error, `a row of ${name} at offset ${view.offset}`, { table: name });
+        }
+        if (blocks.isDue) yield blocks.next();
+      }
+      rows += group.length;
+    }
+  }
+  if (newest !== undefined) {
+    to.long(layout.batchBranch);
+    try {
+      for (const _ of layout.batches.writeInSteps(newest, to)) {
+        blocks.continueEntry();
+        yield undefined;
+      }
+    } catch (error) {
+      throw toMemoirError(error, `batch ${newest.offset}`);
+    }
+    if (blocks.endEntry()) yield* blocks.isInParts ? blocks.endParts() : [blocks.next()];
+  }
+  for (const { id, offset, at: time } of ids) {
+    hash.add('id', [id, offset]);
+    if (layout.format === 1) continue;
+    to.long(layout.idBranch);
+    to.string(id);
+    to.long(offset);
+    to.long(time);
+    if (blocks.endEntry()) yield blocks.next();
+  }
+  return rows;
+}
+
+interface TableTarget {
+  readonly coder: RowCoder;
+  readonly branch: number;
+  readonly label: string;
+}
+
+/**
+ * Writes rows from an index on, until `blocks.next()` must be yielded. Returns the index of the next row.
+ *
+ * Not a part of the generator: V8 takes about as long to optimise that as to write a snapshot, and then discards the
+ * code when it reaches the end, which has not run before.
+ */
+function writeRows(rows: readonly Row[], first: number, table: TableTarget, blocks: Blocks, hash: StateHash): number {
+  const { coder, branch, label } = table;
+  const { write, writeWithCanonical } = coder;
+  const { to } = blocks;
+  for (let i = first; i < rows.length; i++) {
+    const row = rows[i]!;
+    to.long(branch);
+    if (writeWithCanonical === undefined || withUnknownFields(row) !== row) {
+      write(row, to);
+      hash.add(label, row);
+    } else {
+      writeWithCanonical(row, to, hash.begin(label));
+      hash.end();
+    }
+    if (blocks.endEntry()) return i + 1;
+  }
+  return rows.length;
+}
+
+/**
+ * True if the only remembered id is that of the newest batch, as in state machines. Format 1 can say that, so nodes
+ * with an older version of memoir can load the snapshot.
+ */
+function fitsFormat1({ ids, newest }: SnapshotState): boolean {
+  const [first, second] = ids;
+  return second === undefined && first?.offset === newest?.offset;
+}
+
+/** The oldest format that can hold a state, so that as many versions of memoir as possible can read it. */
+function oldestFormatFor(state: SnapshotState): number {
+  for (const name of state.sequences.keys()) if (name.startsWith(SETTING_PREFIX)) return 4;
+  return fitsFormat1(state) ? 1 : 2;
+}

@@ -1,0 +1,228 @@
+import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import { freezePlain } from '../../codecs/values/plain-data.js';
+import { compareKeys, type Key } from '../../codecs/keys/key.js';
+import { tableLabel, StateHash } from '../../codecs/values/state-hash.js';
+import type { TableReader } from '../../codecs/evolution/schema-readers.js';
+import { schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import type { AnyBatch, RememberedId } from '../../log/batch.js';
+import { duplicateKeyError } from '../../log/format/primary-key-migration.js';
+import type { VerifyingSink } from '../../log/format/snapshot-verifier.js';
+import type { Engine, DuplicateKey } from '../../projections/tables/engine.js';
+import { inSlices, type Scheduler } from '../../platform/time-slices.js';
+import type { SnapshotSink, SnapshotMetadata } from '../../log/format/snapshot-decoder.js';
+import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
+import { Snapshot } from './snapshot.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import { UnknownTables } from '../encoding/unknown-tables.js';
+import { verifySnapshot, type ReadSnapshotOptions, type VerifiedSnapshotFile } from './verified-snapshot.js';
+import { PinnedView } from '../../projections/queries/view.js';
+
+type Row = Readonly<Record<string, unknown>>;
+
+export interface LoadOptions {
+  /** The current tables, to which rows are converted. */
+  readonly today: CurrentSchema;
+  readonly development: boolean;
+  /** True to compute the hash of the rows. */
+  readonly stateHash: boolean;
+  /** True for a past state, whose rows may share a key of an index that has become unique since. */
+  readonly allowsDuplicates?: boolean;
+}
+
+export interface LoadPlan extends LoadOptions {
+  readonly sliceMs: number;
+  readonly scheduler: Scheduler;
+  /** True for a snapshot of the store's own log: no one else can change its bytes, and their checksum is enough. */
+  readonly isOwn?: boolean;
+}
+
+export interface EncodedState {
+  readonly offset: number;
+  /** Passes the content to `sink` step by step, with rows converted to the current tables. */
+  decode(today: CurrentSchema, sink: SnapshotSink): Generator<undefined>;
+}
+
+/** The state of a snapshot, loaded into an engine of its own. */
+export class LoadedState implements VerifyingSink, SnapshotMetadata {
+  readonly engine: Engine;
+  /** The offset of the last batch in this state. */
+  head = 0;
+  readonly #development: boolean;
+  /** The table of the last row, and the greatest key of its rows so far. */
+  #table: TableState | undefined;
+  #greatestKey: Key = [];
+  at = -Infinity;
+  sequences: ReadonlyMap<string, number> = new Map();
+  streams: ReadonlyMap<string, number> = new Map();
+  tables: ReadonlySet<string> = new Set();
+  readonly unknown = new UnknownTables();
+  /** The remembered ids that callers gave, oldest first. */
+  readonly ids: RememberedId[] = [];
+  /** The newest batch, if it is known. */
+  newest: AnyBatch | undefined;
+  /** The size of the snapshot, if it is beside a log. */
+  snapshotBytes = 0;
+  readonly #wantsHash: boolean;
+  /** Undefined if no hash is wanted, or if verification computes it. */
+  readonly #hash: StateHash | undefined;
+  /** The hash of the rows, if wanted. Set when all rows are loaded. */
+  rows: StateHash | undefined;
+
+  private constructor(engine: Engine, { development, stateHash }: LoadOptions, isVerified = false) {
+    this.engine = engine;
+    this.#development = development;
+    this.#wantsHash = stateHash;
+    this.#hash = stateHash && !isVerified ? new StateHash() : undefined;
+    engine.begin();
+    engine.trackDuplicates();
+  }
+
+  /** Loads a state into an empty engine step by step, and yields the result in the last step. */
+  static *load(encoded: EncodedState, engine: Engine, options: LoadOptions): Generator<LoadedState | undefined> {
+    const loaded = new LoadedState(engine, options);
+    yield* encoded.decode(options.today, loaded);
+    yield* loaded.#finish(encoded.offset, options.allowsDuplicates);
+    yield loaded;
+  }
+
+  static async loadInSlices(encoded: EncodedState, engine: Engine, plan: LoadPlan): Promise<LoadedState> {
+    let loaded: LoadedState | undefined;
+    for await (const step of inSlices(LoadedState.load(encoded, engine, plan), plan.sliceMs, plan.scheduler))
+      loaded = step;
+    return loaded!;
+  }
+
+  /** Verifies and loads a snapshot, in one pass if its schema is current. After an error, discard `engine`. */
+  static async verified(
+    bytes: Uint8Array,
+    reading: ReadSnapshotOptions,
+    engine: Engine,
+    plan: LoadPlan,
+  ): Promise<{ readonly image: VerifiedSnapshotFile; readonly loaded: LoadedState }> {
+    const { today, sliceMs, scheduler, stateHash, isOwn = false } = plan;
+    const loaded = new LoadedState(engine, plan, true);
+    const isCurrent = (schema: StoreSchema): boolean => schemaText(schema) === schemaText(today);
+    const sinkFor = (schema: StoreSchema): LoadedState | undefined => (isCurrent(schema) ? loaded : undefined);
+    const image = await verifySnapshot(bytes, reading, scheduler, {
+      ...{ sinkFor, ownsBytes: isOwn, trustsChecksum: isOwn && !stateHash },
+    });
+    if (!isCurrent(image.schema)) return { image, loaded: await LoadedState.loadInSlices(image, engine, plan) };
+    for await (const _ of inSlices(loaded.#finish(image.offset), sliceMs, scheduler));
+    return { image, loaded };
+  }
+
+  /** Sorts the entries of one computed index per step: the longest part of a load that cannot be interrupted. */
+  *#finish(head: number, allowsDuplicates = false): Generator<undefined> {
+    this.head = head;
+    this.rows ??= this.#hash;
+    for (const { indexes } of this.engine.tables.values()) {
+      for (const index of indexes) {
+        index.endTransaction();
+        yield undefined;
+      }
+    }
+    this.engine.endTransaction();
+    if (allowsDuplicates) return;
+    const duplicate = this.engine.findDuplicate();
+    if (duplicate !== undefined) throw this.#violation(duplicate);
+    this.engine.stopTrackingDuplicates();
+  }
+
+  /** A snapshot of this state in the current format. The engine must not be written to while it is encoded. */
+  snapshot(layout: SnapshotLayout, lineage: string, scheduler: Scheduler): Snapshot {
+    const { engine, head: offset, at, sequences, streams, unknown, ids, newest } = this;
+    const state = { version: engine.version, offset, tables: engine.tables, release: () => {} };
+    const view = new PinnedView(engine, state, lineage);
+    return new Snapshot(layout, { view, at, sequences, streams, unknown, ids, newest }, scheduler);
+  }
+
+  state({ at, sequences, streams, tables }: SnapshotMetadata): void {
+    this.at = at;
+    this.sequences = sequences;
+    this.streams = streams;
+    this.tables = tables;
+  }
+
+  row(row: Row, reading: TableReader): void {
+    const { table: name, isMigrated } = reading;
+    if (name === undefined) return this.#unknownRow(row, reading);
+    const { engine } = this;
+    const table = engine.tables.get(name)!;
+    const key = table.keyOf(row);
+    // Rows arrive in the order of their keys, unless a migration has changed the keys.
+    const isNext = table === this.#table && compareKeys(this.#greatestKey, key) < 0;
+    if (!isNext && table.slotOf(key) >= 0) {
+      if (isMigrated) throw duplicateKeyError(name, table.definition.bare ? key[0] : key);
+      throw new MemoirError('Damaged', `${name} has two rows with the same key`, { table: name, key });
+    }
+    // If keys have changed, only a key greater than all earlier ones is certainly new.
+    if (isNext || table !== this.#table) this.#greatestKey = key;
+    this.#table = table;
+    if (this.#development) freezePlain(row);
+    table.prepare(row);
+    table.checkKeyLength(row);
+    engine.load(table, table.ensureSlot(key, -1), row);
+    this.#hash?.add(tableLabel(name), row);
+  }
+
+  #unknownRow(row: Row, { unknown, keyOf }: TableReader): void {
+    if (unknown === undefined) return;
+    this.unknown.put(unknown, keyOf(row), row);
+    this.#hash?.add(tableLabel(unknown.name), row);
+  }
+
+  verified(rows: StateHash): void {
+    if (this.#wantsHash) this.rows = rows;
+  }
+
+  /** The newest batch, if its id is remembered. */
+  get newestWithId(): AnyBatch | undefined {
+    return this.ids.at(-1)?.offset === this.newest?.offset ? this.newest : undefined;
+  }
+
+  newestBatch(batch: AnyBatch): void {
+    this.newest = batch;
+  }
+
+  rememberedId(id: RememberedId): void {
+    this.ids.push(id);
+  }
+
+  /** For an index that has become unique since the snapshot was made. */
+  #violation({ table: { name: table, rows }, index, key, slot }: DuplicateKey): MemoirError {
+    const { name } = index.plan;
+    return new MemoirError(
+      'UniqueViolation',
+      `the snapshot has two rows of ${table} with ${name} ${key.map(show).join(', ')}. ` +
+        'Load it without `unique`, and correct the rows',
+      { table, index: name, key, row: rows.at(slot) },
+    );
+  }
+}
+
+/** Loads the rows that other tables had at a version into an empty engine. Both share the row objects. */
+export function copyRows(from: Engine['tables'], version: number, engine: Engine): void {
+  for (const _ of copyRowsInSteps(from, version, engine));
+}
+
+/** Rows per step. */
+const COPIED_ROWS = 64;
+
+/** The same in steps, between which the other tables can be written to while that version is pinned. */
+export function* copyRowsInSteps(from: Engine['tables'], version: number, engine: Engine): Generator<undefined> {
+  engine.begin();
+  for (const [name, table] of engine.tables) {
+    const source = from.get(name);
+    // A table that was added later had no rows.
+    if (source === undefined) continue;
+    for (let slot = 0; slot < source.rows.length; slot++) {
+      if (slot % COPIED_ROWS === 0) yield;
+      const row = source.rowAt(slot, version);
+      if (row === undefined) continue;
+      table.prepare(row);
+      engine.load(table, table.ensureSlot(table.keyOf(row), -1), row);
+    }
+  }
+  engine.endTransaction();
+}

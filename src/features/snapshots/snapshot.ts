@@ -1,0 +1,94 @@
+import { MemoirError, show } from '../../platform/errors.js';
+import { encodeSnapshot, type SnapshotState } from './snapshot-encoder.js';
+import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
+import { inSlices, type Scheduler } from '../../platform/time-slices.js';
+import type { PinnedView } from '../../projections/queries/view.js';
+
+export interface SnapshotOptions {
+  /** The longest time, in ms, that the work may block the event loop; 8 by default. */
+  readonly sliceMs?: number;
+}
+
+/**
+ * The state at one offset, to be encoded. Creating one costs almost nothing: it keeps a view open, and reads it in
+ * slices during encoding, while the store continues to work. It can be encoded once; this, or `close`, closes the view.
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ *
+ * const store = createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
+ * store.transact((tx) => tx.tasks.insert({ id: 't1' }));
+ * const snapshot = store.snapshot();
+ * store.transact((tx) => tx.tasks.delete('t1'));
+ * console.log(snapshot.offset, String.fromCharCode(...(await snapshot.toBytes()).subarray(0, 3))); // 1 Obj
+ * ```
+ */
+export class Snapshot {
+  readonly #layout: SnapshotLayout;
+  readonly #state: SnapshotState & { readonly view: PinnedView };
+  readonly #scheduler: Scheduler;
+  /** The offset of the last batch in this state. */
+  readonly offset: number;
+  readonly lineage: string;
+  #isUsed = false;
+
+  constructor(layout: SnapshotLayout, state: SnapshotState & { readonly view: PinnedView }, scheduler: Scheduler) {
+    this.#layout = layout;
+    this.#state = state;
+    this.#scheduler = scheduler;
+    ({ offset: this.offset, lineage: this.lineage } = state.view);
+  }
+
+  /**
+   * Encodes the snapshot as an Avro object container file, in chunks.
+   * @throws `ViewClosed` if it was already encoded or closed; `RowInvalid` for a row that the codec cannot represent
+   */
+  async *chunks(options: SnapshotOptions = {}): AsyncGenerator<Uint8Array, void, undefined> {
+    const sliceMs = sliceMsOf(options);
+    if (this.#isUsed)
+      throw new MemoirError('ViewClosed', 'the snapshot was already encoded or closed. Take another with snapshot()');
+    this.#isUsed = true;
+    try {
+      yield* inSlices(encodeSnapshot(this.#layout, this.#state), sliceMs, this.#scheduler);
+    } finally {
+      this.close();
+    }
+  }
+
+  /** Encodes the whole snapshot. Throws as `chunks` does. */
+  async toBytes(options: SnapshotOptions = {}): Promise<Uint8Array> {
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of this.chunks(options)) chunks.push(chunk);
+    const bytes = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
+    for await (const _ of inSlices(concatenate(chunks, bytes), sliceMsOf(options), this.#scheduler));
+    return bytes;
+  }
+
+  /** Closes the view. Encoding in progress fails with `ViewClosed`. */
+  close(): void {
+    this.#isUsed = true;
+    this.#state.view.close();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+}
+
+/** Copies one chunk per step, since copying all of them would take longer than a slice. */
+function* concatenate(chunks: readonly Uint8Array[], into: Uint8Array): Generator<undefined> {
+  let at = 0;
+  for (const chunk of chunks) {
+    into.set(chunk, at);
+    at += chunk.length;
+    yield undefined;
+  }
+}
+
+/** @throws `OptionInvalid` */
+export function sliceMsOf({ sliceMs = 8 }: SnapshotOptions): number {
+  if (typeof sliceMs === 'number' && sliceMs > 0) return sliceMs;
+  throw new MemoirError('OptionInvalid', `sliceMs must be a number above 0, got ${show(sliceMs)}`);
+}

@@ -1,0 +1,73 @@
+import { Quotas } from '../quotas/quotas.js';
+import { limitSequence } from '../../txn/metadata/reserved-sequences.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+
+/**
+ * The limits that can decide the outcome of a transaction, by name: those of `Limits`, `filterRows`, `rows` and `bytes`
+ * of the store, and `rows.<table>` and `bytes.<table>`. What has no limit is absent.
+ */
+export type NamedLimits = Readonly<Record<string, number>>;
+
+/** The value of the sequence of a limit that was lifted. */
+const NO_LIMIT = -1;
+
+/** Always recorded, so it tells whether the log has limits. */
+const FIRST = 'rowBytesMax';
+
+/** Makes the transactions of a store adhere to the limits in its log, and to those of its options until it has some. */
+export class LoggedLimits {
+  /** Those of the options. */
+  readonly own: NamedLimits;
+  readonly #parts: StoreParts;
+  #adopted: ReadonlyMap<string, number> | undefined;
+
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
+    const { engine, settings } = parts;
+    const { rowBytesMax, batchChangesMax, batchBytesMax, filterRows } = settings;
+    const quotas = (engine.quotas?.stats(engine.tables) ?? []).map(
+      ({ table, unit, limit }) => [table === undefined ? unit : `${unit}.${table}`, limit] as const,
+    );
+    const all = [...Object.entries({ rowBytesMax, batchChangesMax, batchBytesMax, filterRows }), ...quotas];
+    this.own = Object.fromEntries(all.filter(([, limit]) => limit !== Infinity));
+  }
+
+  /** Those in the log; undefined if it has none. */
+  get logged(): NamedLimits | undefined {
+    const { settings } = this.#parts.metadata;
+    if (!settings.has(limitSequence(FIRST))) return undefined;
+    const prefix = limitSequence('');
+    const limits = [...settings].filter(([name, limit]) => name.startsWith(prefix) && limit >= 0);
+    return Object.fromEntries(limits.map(([name, limit]) => [name.slice(prefix.length), limit]));
+  }
+
+  /** Replaces the limits in the log. They apply from the next transaction on. */
+  record(tx: OpenTransaction, limits: NamedLimits): void {
+    for (const name of Object.keys({ [FIRST]: 0, ...this.logged, ...limits }))
+      tx.setSequence(limitSequence(name), limits[name] ?? NO_LIMIT);
+  }
+
+  /** Call before each transaction. */
+  adopt(): void {
+    const { metadata, engine, transactionParts } = this.#parts;
+    if (this.#adopted === metadata.settings) return;
+    this.#adopted = metadata.settings;
+    const limits = this.logged ?? this.own;
+    for (const name of ['rowBytesMax', 'batchChangesMax', 'batchBytesMax'])
+      Object.assign(transactionParts.limits, { [name]: limits[name] ?? Infinity });
+    engine.filterRows = limits['filterRows'] ?? Infinity;
+    const quotas = new Quotas();
+    const add = (table: string | undefined, suffix: string): void => {
+      for (const unit of ['rows', 'bytes'])
+        if (Object.hasOwn(limits, unit + suffix)) quotas.add(table, { [unit]: limits[unit + suffix] });
+    };
+    add(undefined, '');
+    for (const name of [...engine.tables.keys()].sort()) {
+      add(name, `.${name}`);
+      const { rowSize, rows } = engine.tables.get(name)!;
+      if ((limits['bytes'] ?? limits[`bytes.${name}`]) !== undefined) rowSize.measure(rows.entries());
+    }
+    engine.quotas = quotas.isEmpty ? undefined : quotas;
+  }
+}

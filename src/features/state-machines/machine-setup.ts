@@ -1,0 +1,104 @@
+import { show } from '../../platform/errors.js';
+import { equalPlain } from '../../codecs/values/equality.js';
+import { sizeOf } from '../../codecs/values/plain-data.js';
+import { storedEvent } from '../effects/stored-event.js';
+import { rowsOf, streamRow, type EventRow } from '../events/stream-state/stream-tables.js';
+import { addOlderEvents, type OlderEvents } from '../events/stream-state/stream-writes.js';
+import { PublicTransaction } from '../../txn/transaction.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+import { LoggedLimits, type NamedLimits } from './logged-limits.js';
+
+/** The options of a node that must be the same on all of them. */
+interface Settings {
+  readonly streams: readonly string[];
+  readonly limits: NamedLimits;
+}
+
+/** The approximate size of the events in one entry. Consul limits its Raft entries to 512 KiB, etcd to 1.5 MiB. */
+const PORTION_BYTES = 2 ** 17;
+
+/** What the setup entries of a state machine read and write in its store. `StoreSetup` in src/fsm describes it. */
+export class MachineSetup {
+  readonly #parts: StoreParts;
+  readonly #limits: LoggedLimits;
+
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
+    this.#limits = new LoggedLimits(parts);
+  }
+
+  adoptLimits(): void {
+    this.#limits.adopt();
+  }
+
+  unloggedSettings(): Settings | undefined {
+    const { settings, metadata } = this.#parts;
+    const streams = (settings.streamPrefixes ?? []).filter((prefix) => !metadata.streamPrefixes.includes(prefix));
+    const { own, logged } = this.#limits;
+    return streams.length === 0 && equalPlain(own, logged) ? undefined : { streams, limits: own };
+  }
+
+  recordSettings(tx: PublicTransaction, { streams, limits }: Settings): void {
+    const { settings, transactionParts } = this.#parts;
+    if (streams.length > 0 && settings.streamPrefixes === undefined) {
+      const problem = 'makes streams part of the state, but this node has no option `streamsAsState`';
+      throw settings.machine!.halt(problem, 'Restart it with that option');
+    }
+    const open = PublicTransaction.openOf(tx);
+    transactionParts.streamState.recordPrefixes(open, streams);
+    this.#limits.record(open, limits);
+  }
+
+  /** All portions at once: the entries that carry them push batches out of the node's history. */
+  olderEvents(): readonly (readonly OlderEvents[])[] {
+    const portions: OlderEvents[][] = [];
+    let bytes = Infinity;
+    for (const [stream, head] of this.#parts.metadata.streams) {
+      for (const part of this.#olderEventsOf(stream, head)) {
+        const size = sizeOf(part);
+        if (bytes + size > PORTION_BYTES) [bytes, portions[portions.length]] = [0, []];
+        portions.at(-1)!.push(part);
+        bytes += size;
+      }
+    }
+    return portions;
+  }
+
+  /** Newest first, so that each part borders on what the state has when it is applied. */
+  *#olderEventsOf(stream: string, head: number): Generator<OlderEvents> {
+    const { streamState, openStream, engine } = this.#parts.transactionParts;
+    if (!streamState.includes(stream)) return;
+    const { start, floor } = streamRow(rowsOf(engine), stream, head);
+    const logged = openStream(stream, head, []);
+    const from = Math.max(start, logged.floor);
+    let [to, bytes, events] = [floor - 1, 0, [] as EventRow[]];
+    for (const event of logged.read({ from, to, reverse: true })) {
+      events.push(streamState.rowOf(stream, event));
+      bytes += sizeOf(events.at(-1));
+      if (bytes < PORTION_BYTES) continue;
+      yield { stream, from: event.position, to, events };
+      [to, bytes, events] = [event.position - 1, 0, []];
+    }
+    if (from <= to) yield { stream, from, to, events };
+  }
+
+  addOlderEvents(tx: PublicTransaction, portion: readonly OlderEvents[]): void {
+    const { streamState } = this.#parts.transactionParts;
+    for (const part of portion) {
+      if (!streamState.includes(part.stream)) continue;
+      addOlderEvents(PublicTransaction.openOf(tx), { ...part, events: part.events.map((one) => this.#current(one)) });
+    }
+  }
+
+  /** Converts an event that an older program has proposed. One of a type that is not defined stays as it is. */
+  #current(row: EventRow): EventRow {
+    const { events, machine } = this.#parts.settings;
+    const definition = events.get(row.type) ?? [...events.values()].find(({ aliases }) => aliases.includes(row.type));
+    if (definition === undefined) return row;
+    const version = definition.migrations.length + 1;
+    if (row.version > version)
+      throw machine!.halt(`has events of a newer version of ${show(row.type)}`, 'Deploy the code that defines it');
+    const { type, data } = storedEvent(events, row);
+    return { ...row, type, version, data };
+  }
+}

@@ -1,0 +1,187 @@
+import type { IndexesOf, Tables } from '../../codecs/definitions/table-types.js';
+import type { Log } from '../../log/log.js';
+import type { RetainedLog } from '../../log/retained-log.js';
+import type { DurationStats } from '../../platform/duration-histogram.js';
+import type { Subscriber, Subscribers } from '../../log/streams/subscribers.js';
+import type { QuotaStats } from '../quotas/quotas.js';
+import type { Engine } from '../../projections/tables/engine.js';
+import type { LiveQueries } from '../../projections/queries/live/live-queries.js';
+import type { PinStats } from '../../projections/history/pins.js';
+import type { Retention } from '../../projections/history/retention.js';
+import type { StateReconstruction } from '../past-states/state-reconstruction.js';
+import type { EffectStats, OutboxReader } from '../effects/outbox-reader.js';
+import type { TableIndex } from '../../projections/indexes/table-index.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import type { Committer } from '../../txn/commit/committer.js';
+import type { WriteMetrics } from './write-metrics.js';
+
+/** The size of an index. */
+export interface IndexStats {
+  /** Entries of the tree, including those of the running transaction and of batches that are not durable yet. */
+  readonly entries: number;
+  /** Bytes of the tree and the hash table of the newest state; the size of separately stored keys is estimated. */
+  readonly bytes: number;
+  /** Entries that the newest state no longer has, kept for views of older states. */
+  readonly past: number;
+  /** Bytes of those entries: an estimated 128 per indexed entry, plus the capacity of the buffer for new ones. */
+  readonly pastBytes: number;
+}
+
+/** The size of a table. */
+export interface TableStats<I extends string = string> {
+  /** Rows at the head. */
+  readonly rows: number;
+  /** Overwritten row versions, including absent rows, kept for views of older states. */
+  readonly past: number;
+  /** Bytes of the structures that locate and version rows. The rows themselves are objects, which are not measured. */
+  readonly bytes: number;
+  readonly indexes: Readonly<Record<I | 'primaryKey', IndexStats>>;
+}
+
+/** Counts and sizes of a store, as plain data; see `store.stats()`. */
+export interface StoreStats<S extends Tables = Tables> {
+  readonly head: number;
+  readonly floor: number;
+  readonly tables: { readonly [N in keyof S & string]: TableStats<keyof IndexesOf<S[N]> & string> };
+  /** The limits of the store and its tables, and how much of each is used. */
+  readonly limits: readonly QuotaStats[];
+  /** The batches in memory. Bytes are estimated from their rows: strings by their length, other values 8. */
+  readonly log: { readonly batches: number; readonly bytes: number };
+  /** Absent if the store retains only what is in memory. */
+  readonly stored?: StoredLogStats;
+  readonly history: HistoryStats;
+  /** Readers that prevent history from being reclaimed, oldest first. */
+  readonly pins: readonly PinStats[];
+  /** Bytes of batches that are kept only for those readers; above `pinnedBytesMax`, writes are refused. */
+  readonly pinnedBytes: number;
+  readonly subscribers: readonly Subscriber[];
+  /** Indexes that are being built. */
+  readonly builds: readonly BuildStats[];
+  readonly effects: readonly EffectStats[];
+  readonly writes: WriteStats;
+  /** The number of live queries with subscribers, and how often live queries have run since the store was opened. */
+  readonly liveQueries: { readonly open: number; readonly runs: number };
+}
+
+/** What a log outside the process retains. */
+export interface StoredLogStats {
+  /** As `store.retainedFrom`. */
+  readonly from: number;
+  /** The size of its batches. Only for folders. */
+  readonly bytes?: number;
+  /** The free and the total bytes of the disk, as of the last MiB that was written. Only for the writer of a folder. */
+  readonly disk?: { readonly free: number; readonly total: number };
+}
+
+/** What a store has written since it was opened. Batches that it got from other processes do not count. */
+export interface WriteStats {
+  readonly batches: number;
+  readonly changes: number;
+  /** Bytes written to the log; for a log in memory, estimated as in `log`. */
+  readonly bytes: number;
+  /** Bytes that wait for the log; above `pendingBytesMax`, transactions are refused. */
+  readonly pendingBytes: number;
+  /** The number of failed transactions for each error code; `other` for errors that the program itself has thrown. */
+  readonly refused: Readonly<Record<string, number>>;
+  /**
+   * How long `transact` took, until the log had the batch. In memory, one transaction in 127 is measured, since reading
+   * the clock would take a tenth of the time of each.
+   */
+  readonly durations: DurationStats;
+  /** How long the log took to make batches durable. Absent for a log in memory. */
+  readonly syncs?: DurationStats;
+}
+
+/** How the states before the newest one are stored. */
+export interface HistoryStats {
+  /** The oldest offset whose state is in memory as row versions. Older states are reconstructed on demand. */
+  readonly from: number;
+  /** The number of checkpoints: states stored as bytes. */
+  readonly checkpoints: number;
+  readonly checkpointBytes: number;
+  /** Cached ranges of reconstructed states. */
+  readonly made: number;
+}
+
+/** The progress of building an index, in row slots: `done` of `of`. */
+export interface BuildStats {
+  readonly table: string;
+  readonly index: string;
+  readonly done: number;
+  readonly of: number;
+}
+
+export interface StatsParts {
+  readonly engine: Engine;
+  readonly log: Log;
+  readonly retained: RetainedLog;
+  readonly retention: Retention;
+  readonly reconstruction: {
+    readonly rangeCount: number;
+    readonly checkpoints: Pick<StateReconstruction['checkpoints'], 'all' | 'bytes'>;
+  };
+  readonly subscribers: Subscribers;
+  readonly outbox?: OutboxReader | undefined;
+  readonly committer: Pick<Committer, 'counts' | 'pendingBytes'>;
+  readonly writes: WriteMetrics;
+  readonly liveQueries: Pick<LiveQueries, 'size' | 'runs'>;
+}
+
+/** Collects counts that the parts maintain anyway, without reading any row, entry, version or batch. */
+export function statsOf(parts: StatsParts): StoreStats {
+  const { engine, log, retention, reconstruction, subscribers, liveQueries, outbox } = parts;
+  const { head } = log;
+  const { floor, retainedFrom, archive } = parts.retained;
+  const version = retention.versions.at(head);
+  return {
+    head,
+    floor,
+    tables: Object.fromEntries([...engine.tables].map(([name, table]) => [name, tableStats(table, version)])),
+    limits: engine.quotas?.stats(engine.tables) ?? [],
+    log: { batches: head - log.floor + 1, bytes: retention.logBytes },
+    ...(archive && { stored: { from: retainedFrom, ...archive.sizes } }),
+    history: {
+      from: Math.max(retention.oldestInMemory, retention.oldestState),
+      checkpoints: reconstruction.checkpoints.all.length,
+      checkpointBytes: reconstruction.checkpoints.bytes,
+      made: reconstruction.rangeCount,
+    },
+    pins: retention.pinStats(),
+    pinnedBytes: retention.pinnedBytes,
+    subscribers: subscribers.list(head),
+    builds: [...engine.tables.values()].flatMap(buildStats),
+    effects: outbox?.stats() ?? [],
+    writes: writeStats(parts),
+    liveQueries: { open: liveQueries.size, runs: liveQueries.runs },
+  };
+}
+
+function writeStats({ committer, writes }: StatsParts): WriteStats {
+  const { refused, durations, syncs } = writes;
+  const { batches, changes, bytes } = committer.counts;
+  return {
+    ...{ batches, changes, bytes },
+    pendingBytes: committer.pendingBytes,
+    refused: Object.fromEntries(refused),
+    durations: durations.stats(),
+    ...(syncs && { syncs: syncs.stats() }),
+  };
+}
+
+function buildStats({ name, registry }: TableState): readonly BuildStats[] {
+  return registry.builds.map(({ plan, progress }) => ({ table: name, index: plan.name, ...progress }));
+}
+
+function tableStats(table: TableState, version: number): TableStats {
+  const indexes = table.indexes.map((index) => [index.plan.name, indexStats(index)] as const);
+  return {
+    rows: table.rowCountAt(version),
+    past: table.retainedVersions,
+    bytes: table.bytes,
+    indexes: Object.fromEntries(indexes),
+  };
+}
+
+function indexStats({ tree, history, bytes }: TableIndex): IndexStats {
+  return { entries: tree.size, bytes, past: history.size, pastBytes: history.bytes };
+}

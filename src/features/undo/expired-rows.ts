@@ -1,0 +1,97 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { compareKeys, type Key } from '../../codecs/keys/key.js';
+import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
+import type { RetainedLog } from '../../log/retained-log.js';
+import { rowId } from '../../log/streams/net-changes.js';
+import { SYNC } from '../../platform/pacer.js';
+import { runStepsNow } from '../../platform/steps.js';
+import type { Retention } from '../../projections/history/retention.js';
+import { historyOf } from '../../projections/history/row-history.js';
+import type { Engine } from '../../projections/tables/engine.js';
+import { missingKey } from '../references/references.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import type { Committer } from '../../txn/commit/committer.js';
+import { referencesFrom, rowsDeletedByExpiry } from './expired-changes.js';
+
+/** What knows how a row was deleted. */
+export interface DeletionParts {
+  readonly engine: Engine;
+  readonly retained: RetainedLog;
+  readonly committer: Committer;
+  readonly retention: Retention;
+}
+
+interface MissingRow {
+  readonly table: TableState;
+  readonly key: Key;
+}
+
+/** From this number of rows on, their deletions are searched for in one pass over the batches, not row by row. */
+const ONE_PASS_MIN = 16;
+
+/** The missing rows that were deleted because a row had expired to which they referred, directly or through others. */
+export function deletedByExpiry<A extends MissingRow>(parts: DeletionParts, missing: readonly A[]): ReadonlySet<A> {
+  const { engine, committer } = parts;
+  const rows = missing.filter(({ table }) => canExpireWithOthers(engine, table.name));
+  const deletions = rows.length < ONE_PASS_MIN ? undefined : newestBatches(committer, rows);
+  const expired = new Map<number, ReadonlySet<string>>();
+  const hasExpired = ({ table, key }: A): boolean => {
+    const id = rowId(table.name, key);
+    const batch = deletions?.get(id) ?? deletionOf(parts, table, key);
+    if (batch === undefined) return false;
+    if (!expired.has(batch.offset)) expired.set(batch.offset, expiredInOrAfter(engine, batch));
+    return expired.get(batch.offset)!.has(id);
+  };
+  return new Set(rows.filter(hasExpired));
+}
+
+/**
+ * Of the missing rows that a batch has changed last, the ids of those that have expired. Those that it has not deleted
+ * have expired in the open transaction, since its body has written nothing yet.
+ */
+function expiredInOrAfter(engine: Engine, { changes, at }: AnyBatch): ReadonlySet<string> {
+  const left = changes.filter(({ after }) => after !== undefined).map(({ table, key }) => rowId(table, tupleOf(key)));
+  return new Set([...rowsDeletedByExpiry(engine, changes, at), ...left]);
+}
+
+/** By the id of each row, the newest batch in memory that has changed it. */
+function newestBatches(committer: Committer, rows: readonly MissingRow[]): ReadonlyMap<string, AnyBatch> {
+  const wanted = new Set(rows.map(({ table, key }) => rowId(table.name, key)));
+  const found = new Map<string, AnyBatch>();
+  for (let offset = committer.head; wanted.size > 0; offset--) {
+    const batch = committer.find(offset);
+    if (batch === undefined) break;
+    for (const { table, key } of batch.changes) {
+      const id = rowId(table, tupleOf(key));
+      if (wanted.delete(id)) found.set(id, batch);
+    }
+  }
+  return found;
+}
+
+/** True if a row refers to a missing one with which it would have been deleted. */
+export function isOrphan(engine: Engine, { name }: TableState, row: Row): boolean {
+  return referencesFrom(engine, name, 'cascade').some((one) => missingKey(engine.tables, one, row) !== undefined);
+}
+
+function canExpireWithOthers(engine: Engine, name: string): boolean {
+  const targets = new Set([name]);
+  for (const table of targets) {
+    if (engine.tables.get(table)!.definition.expires !== undefined) return true;
+    for (const { target } of referencesFrom(engine, table, 'cascade')) targets.add(target);
+  }
+  return false;
+}
+
+/** The newest batch that has changed a missing row. */
+function deletionOf(parts: DeletionParts, table: TableState, key: Key): AnyBatch | undefined {
+  const { retained, committer } = parts;
+  const pending = [...committer.pendingBatches].findLast(({ changes }) => changes.some((one) => isOf(one, table, key)));
+  if (pending !== undefined) return pending;
+  const last = runStepsNow(historyOf(parts, { table, key }, { from: retained.floor, to: retained.head }, SYNC)).at(-1);
+  return last && retained.find(last.offset);
+}
+
+function isOf(change: AnyChange, table: TableState, key: Key): boolean {
+  return change.table === table.name && compareKeys(table.toPrimaryKey(change.key), key) === 0;
+}

@@ -1,0 +1,123 @@
+import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { isThenable } from '../../platform/promises.js';
+import { ChosenBatch } from './undo-transaction.js';
+import type { UndoOptions, Undone } from './undo-types.js';
+import type { DurableStore, Store } from '../../full-store/types/writable-store.js';
+import { ActorStacks, WRITTEN_BATCHES, type Stacks, type WrittenBatches } from './actor-stacks.js';
+
+/** For each user, named by `meta.actor`, the batches that can be undone and redone. */
+export interface UndoStacks<S extends Tables, E extends Events, R> {
+  /** The offsets of the batches of a user that can be undone, newest first. */
+  undoable(actor: string): readonly number[];
+  /** The offsets of the user's undo batches that can be undone in turn, newest first. */
+  redoable(actor: string): readonly number[];
+  /**
+   * Undoes the newest of the `undoable` batches, even if it still waits for the log.
+   *
+   * @returns the result of `store.undo`, or undefined if there is nothing to undo. On a shared log, that may only
+   *   turn out later; the promise then resolves with undefined.
+   * @throws what `store.undo` throws; the batch then remains `undoable`
+   */
+  undo<A = undefined>(actor: string, options?: UndoOptions<S, E, A>): R | undefined;
+  /** Undoes the newest of the `redoable` batches, like `undo`. */
+  redo<A = undefined>(actor: string, options?: UndoOptions<S, E, A>): R | undefined;
+}
+
+/**
+ * Keeps an undo stack for each user, named by `meta.actor`. The stacks follow from the log, so they survive a restart
+ * with it, and need not be closed. The first call reads all readable batches, later ones only new ones.
+ *
+ * @param store the store whose batches to undo
+ * @param options `from`: the first batch to read, such as `store.head + 1` to start with empty stacks
+ * @returns the stacks; see {@link UndoStacks}
+ * @throws `OptionInvalid`
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table, undoStacks } from 'memoir';
+ *
+ * const store = createStore({ tables: { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
+ * const stacks = undoStacks(store);
+ * store.transact((tx) => tx.notes.insert({ id: 'n1' }), { meta: { actor: 'ada' } });
+ * store.transact((tx) => tx.notes.insert({ id: 'n2' }), { meta: { actor: 'bob' } });
+ * stacks.undo('ada');
+ * console.log(store.now().notes.has('n1'), stacks.undoable('ada'), stacks.redoable('ada')); // false [] [ 3 ]
+ * stacks.redo('ada');
+ * console.log(store.now().notes.has('n1'), stacks.undoable('ada'), stacks.redoable('ada')); // true [ 4 ] []
+ * ```
+ */
+export function undoStacks<S extends Tables, E extends Events = NoEvents>(
+  store: Store<S, E>,
+  options?: { readonly from?: number },
+): UndoStacks<S, E, Undone<S, E, unknown>>;
+export function undoStacks<S extends Tables, E extends Events = NoEvents>(
+  store: DurableStore<S, E>,
+  options?: { readonly from?: number },
+): UndoStacks<S, E, Promise<Undone<S, E, unknown>>>;
+export function undoStacks(store: object, options: { readonly from?: number } = {}): unknown {
+  checkOptions('undoStacks', options, ['from']);
+  const { from = 0 } = options;
+  if (!Number.isSafeInteger(from)) throw new MemoirError('OptionInvalid', `from must be an offset, got ${show(from)}`);
+  if (!(WRITTEN_BATCHES in store)) throw new MemoirError('OptionInvalid', 'undoStacks needs a store that has `undo`');
+  return new LoggedStacks(store as UndoableStore, from);
+}
+
+/** What the stacks need of a store. */
+interface UndoableStore {
+  [WRITTEN_BATCHES](): WrittenBatches;
+  undo(batch: ChosenBatch, options: object): unknown;
+}
+
+/** Ends a transaction that finds nothing to undo when its turn comes. */
+class EmptyStack extends Error {}
+
+class LoggedStacks {
+  readonly #store: UndoableStore;
+  readonly #stacks: ActorStacks;
+  readonly #hasQueuedCalls: () => boolean;
+
+  constructor(store: UndoableStore, from: number) {
+    this.#store = store;
+    const written = store[WRITTEN_BATCHES]();
+    this.#stacks = new ActorStacks(written, from);
+    this.#hasQueuedCalls = written.hasQueuedCalls;
+  }
+
+  undoable(actor: string): readonly number[] {
+    return this.#stacksOf(actor).undo.toReversed();
+  }
+
+  redoable(actor: string): readonly number[] {
+    return this.#stacksOf(actor).redo.toReversed();
+  }
+
+  undo(actor: string, options?: UndoOptions<Tables>): unknown {
+    return this.#undoNewest('undo', actor, options);
+  }
+
+  redo(actor: string, options?: UndoOptions<Tables>): unknown {
+    return this.#undoNewest('redo', actor, options);
+  }
+
+  #undoNewest(stack: keyof Stacks, actor: string, options: UndoOptions<Tables> = {}): unknown {
+    if (this.#stacksOf(actor)[stack].length === 0 && !this.#hasQueuedCalls()) return undefined;
+    const newest = new ChosenBatch(() => {
+      const offset = this.#stacksOf(actor)[stack].at(-1);
+      if (offset === undefined) throw new EmptyStack();
+      return offset;
+    });
+    const undone = this.#store.undo(newest, { ...options, meta: { ...options.meta, actor } });
+    if (!isThenable(undone)) return undone;
+    return undone.then(undefined, (error: unknown) => {
+      if (!(error instanceof EmptyStack)) throw error;
+    });
+  }
+
+  #stacksOf(actor: unknown): Stacks {
+    if (typeof actor === 'string') return this.#stacks.of(actor);
+    throw new MemoirError('OptionInvalid', `the actor must be a string, as in \`meta\`, got ${show(actor)}`);
+  }
+}

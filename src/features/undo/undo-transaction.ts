@@ -1,0 +1,159 @@
+import { isPlainObject } from '../../codecs/values/plain-data.js';
+import type { BatchToUndo } from '../../log/archive.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { handOutBatch } from '../../log/hand-out.js';
+import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
+import type { RetainedLog } from '../../log/retained-log.js';
+import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { SYNC } from '../../platform/pacer.js';
+import { runStepsNow } from '../../platform/steps.js';
+import type { Committer } from '../../txn/commit/committer.js';
+import { lastErasure, type ErasureSource } from '../../txn/metadata/erases.js';
+import type { StoreMetadata } from '../../txn/metadata/store-metadata.js';
+import type { Erasures } from '../erasure/erasures.js';
+import type { Expirer } from '../expiry/expirer.js';
+import { changesOfBody } from './expired-changes.js';
+import type { DeletionParts } from './expired-rows.js';
+import type { Projector } from '../projections/projector.js';
+import { truncatedStream } from '../events/stream-state/stream-writes.js';
+import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
+import { PublicTransaction } from '../../txn/transaction.js';
+import { revertRows } from './revert-rows.js';
+
+/** Options of `undo`, unchecked. */
+export interface AnyUndoOptions extends Omit<AnyTransactOptions, 'evenEmpty'> {
+  readonly compensate?: unknown;
+}
+
+export interface UndoParts {
+  readonly retained: RetainedLog;
+  readonly committer: Committer;
+  readonly erasures: Erasures;
+  /** Metadata of the batches in the log. */
+  readonly metadata: StoreMetadata;
+  /** Undefined if the store has no projections. */
+  readonly projector: Projector | undefined;
+  readonly settings: { readonly internalTables: ReadonlySet<string> };
+  readonly transactionParts: DeletionParts & Pick<ErasureSource, 'metadata'> & { readonly expirer: Expirer };
+}
+
+/** A batch that is chosen whenever the transaction runs. On a shared log, it may run again after other batches. */
+export class ChosenBatch {
+  /** @param choose returns its offset, or throws */
+  constructor(readonly choose: () => number) {}
+}
+
+export interface UndoTransaction {
+  readonly body: AnyBody;
+  readonly options: AnyTransactOptions;
+}
+
+/** A batch that was read before the transaction. */
+export interface ReadBatch extends BatchToUndo {
+  /** The head when the reading began. */
+  readonly readAt: number;
+}
+
+type Compensate = (tx: PublicTransaction, batch: AnyBatch) => unknown;
+
+/**
+ * The transaction that undoes a batch. Its `meta` names that batch as `undoes`.
+ *
+ * @param read the batch, if it cannot be read synchronously
+ * @throws `OptionInvalid`, `OffsetInvalid`, `LineageChanged`
+ */
+export function undoTransaction(
+  parts: UndoParts,
+  point: number | Position | ChosenBatch,
+  given: AnyUndoOptions,
+  read?: ReadBatch,
+): UndoTransaction {
+  checkOptions('undo', given, ['meta', 'id', 'expect', 'compensate']);
+  const { compensate, meta = {}, ...options } = given;
+  if (compensate !== undefined && typeof compensate !== 'function')
+    throw new MemoirError(
+      'OptionInvalid',
+      `compensate must be a function of tx and the batch, got ${show(compensate)}`,
+    );
+  let undoes = point instanceof ChosenBatch ? 0 : offsetOf(parts.retained, point);
+  return {
+    body: (tx) => {
+      if (read !== undefined && lastErasure(parts.transactionParts) > read.readAt) throw erasedError(undoes);
+      const { batch: stored, isPartial } = read ?? readBatch(parts, undoes);
+      const batch = parts.erasures.scrubbed(stored);
+      if (batch.events.length > 0 && compensate === undefined) throw eventsError(batch);
+      const truncated = compensate === undefined ? truncatedStream(batch.changes) : undefined;
+      if (truncated !== undefined) throw truncationError(undoes, truncated);
+      if (isPartial) throw partialError(undoes);
+      const { projector, settings } = parts;
+      // The tables of projections are folded from the restored rows. What was sent cannot be taken back.
+      const isDerived = (table: string): boolean =>
+        projector?.definitions.some(({ tables }) => tables.has(table)) === true || settings.internalTables.has(table);
+      const open = PublicTransaction.openOf(tx);
+      let changes: AnyBatch['changes'] = batch.changes.filter(({ table }) => !isDerived(table));
+      // After a jump of the clock, rows have not expired by the time of their batch.
+      if (open.engine.expiring !== undefined)
+        changes = changesOfBody(
+          open.engine,
+          changes,
+          Math.min(batch.at, parts.transactionParts.expirer.timeFor(open.at)),
+        );
+      revertRows(open, parts.transactionParts, changes, undoes, () => {
+        if (open.engine.expiring !== undefined) parts.transactionParts.expirer.expire(open);
+      });
+      return compensate === undefined
+        ? undefined
+        : (compensate as Compensate)(tx, handOutBatch(batch, open.development));
+    },
+    options: {
+      ...options,
+      evenEmpty: true,
+      // Each run reads it before the body.
+      get meta(): unknown {
+        if (point instanceof ChosenBatch) undoes = point.choose();
+        // `transact` refuses metadata of other types.
+        return isPlainObject(meta) ? { ...meta, undoes } : meta;
+      },
+    },
+  };
+}
+
+function readBatch({ retained, committer, metadata }: UndoParts, offset: number): BatchToUndo {
+  if (offset > committer.head) throw inFutureError({ floor: retained.floor, head: committer.head }, offset);
+  if (offset < retained.floor) throw compactedError(retained, offset);
+  if (offset < retained.memory.floor) return runStepsNow(retained.archive!.batchToUndo(offset, SYNC));
+  return { batch: committer.find(offset)!, isPartial: metadata.partial.has(offset) };
+}
+
+function erasedError(offset: number): MemoirError {
+  const message = `values were erased from the log while batch ${offset} was read: undo it again`;
+  return new MemoirError('Conflict', message, { offset });
+}
+
+function partialError(offset: number): MemoirError {
+  return new MemoirError(
+    'SchemaIncompatible',
+    `batch ${offset} cannot be undone, because it also changed tables that are not defined here: define them, or ` +
+      'open the log with `drop` if they are no longer needed',
+    { offset },
+  );
+}
+
+function truncationError(offset: number, stream: string): MemoirError {
+  return new MemoirError(
+    'OptionInvalid',
+    `batch ${offset} truncated the stream ${show(stream)}, which cannot be taken back: to undo its other changes, ` +
+      'pass `compensate`, a function of tx and the batch',
+    { offset, stream },
+  );
+}
+
+function eventsError({ offset, events }: AnyBatch): MemoirError {
+  const { type } = events[0]!;
+  return new MemoirError(
+    'OptionInvalid',
+    `batch ${offset} emitted ${events.length === 1 ? type : `${events.length} events, the first ${type}`}, and ` +
+      'events cannot be taken back: pass `compensate`, a function of tx and the batch, which can emit others',
+    { offset, event: type },
+  );
+}

@@ -1,0 +1,29 @@
+import { MemoirError } from '../../platform/errors.js';
+import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+import type { UpgradeDefinition } from './upgrade.js';
+
+/** The upgrades that the data of a store still need, in their order. */
+export function pendingUpgrades({
+  settings,
+  log,
+  allMetadata,
+}: Pick<StoreParts, 'settings' | 'log' | 'allMetadata'>): readonly UpgradeDefinition[] {
+  return missingUpgrades(settings.upgrades, { head: log.head, sequences: allMetadata.at(-1)!.sequences });
+}
+
+/** A state without batches needs none. */
+export function missingUpgrades(
+  upgrades: readonly UpgradeDefinition[],
+  { head, sequences }: { readonly head: number; readonly sequences: ReadonlyMap<string, number> },
+): readonly UpgradeDefinition[] {
+  if (head === 0) return [];
+  return upgrades.filter(({ name }) => sequences.get(upgradeSequence(name)) !== UPGRADED);
+}
+
+/** @param advice what to do @throws `SchemaIncompatible` if there are any */
+export function refuseMissingUpgrades([first]: readonly UpgradeDefinition[], what: string, advice: string): void {
+  if (first === undefined) return;
+  const reason = `the upgrade ${first.name} has not run on ${what}`;
+  throw new MemoirError('SchemaIncompatible', `${reason}: ${advice}`, { reasons: [reason] });
+}

@@ -1,0 +1,130 @@
+import type { ReadableLog } from '../../log/byte-log.js';
+import type { Snapshot } from '../snapshots/snapshot.js';
+import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
+import { UPGRADES_BASE } from '../../txn/metadata/reserved-sequences.js';
+import { ProjectionRebuilder } from '../projections/projection-rebuilder.js';
+import { createMemoryParts } from '../../full-store/memory-parts.js';
+import type { StoreSettings } from '../../full-store/full-settings.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+import { takeSnapshot } from '../snapshots/take-snapshot.js';
+import { MemoryWriter } from '../../full-store/writers/memory-writer.js';
+import type { SnapshotSchedule } from '../../full-store/writers/snapshot-schedule.js';
+import type { StoreWriter } from '../../store/store-writer.js';
+import { loadOldState, readOldState, type OldView } from './old-state.js';
+import { pendingUpgrades } from './pending-upgrades.js';
+import type { UpgradeDefinition } from './upgrade.js';
+import { UpgradeRun, type UpgradeStart, type UpgradeStep } from './upgrade-run.js';
+
+type UpgradeWriter = Pick<StoreWriter, 'transact' | 'commit' | 'readOlder'>;
+
+export interface UpgradeParts {
+  readonly parts: StoreParts;
+  readonly writer: UpgradeWriter;
+  /** The log outside the process. */
+  readonly log: ReadableLog;
+  readonly schedule: SnapshotSchedule;
+  /** Calls a function again if another process was first to write. */
+  readonly repeat?: Repeat;
+}
+
+type Repeat = (attempt: () => Promise<unknown>) => Promise<unknown>;
+
+/**
+ * Runs the upgrades that a log still needs, before the store is open to others. If the process ends in between, the
+ * next one continues. Stale projections are left to be rebuilt afterwards.
+ *
+ * @throws (rejects) what an upgrade throws; `SchemaIncompatible` if its old definitions do not fit the log
+ */
+export async function runUpgrades({
+  parts,
+  writer,
+  log,
+  schedule,
+  repeat = (attempt) => attempt(),
+}: UpgradeParts): Promise<void> {
+  if (pendingUpgrades(parts).length === 0) return;
+  prepare(parts, writer);
+  const act = (step: UpgradeStep): Promise<unknown> => repeat(() => Promise.resolve(transact(step, parts, writer)));
+  schedule.isPaused = true;
+  try {
+    // A rehearsal takes time. If another process has written meanwhile, a second one would delay the upgrades further.
+    for (let attempt = 1; !(await runAll(parts, log, act, attempt === 1)); attempt++);
+  } finally {
+    schedule.isPaused = false;
+  }
+}
+
+/** The same for a store in memory that started from a snapshot, synchronously. */
+export function runUpgradesNow(parts: StoreParts, writer: UpgradeWriter, image: VerifiedSnapshotFile): void {
+  const upgrades = pendingUpgrades(parts);
+  if (upgrades.length === 0) return;
+  prepare(parts, writer);
+  const olds = new Map(upgrades.map((upgrade) => [upgrade, loadOldState(parts.settings, upgrade, image)]));
+  const run = new UpgradeRun(parts, { base: image.offset, head: image.offset, isResumed: false }, olds);
+  try {
+    for (const step of run.steps()) transact(step, parts, writer);
+  } catch (error) {
+    throw run.explain(error);
+  } finally {
+    for (const { view } of olds.values()) view.close();
+  }
+}
+
+/** Runs the upgrades on a snapshot for a new log: converted to the present tables first, it would lack old fields. */
+export function upgradedSnapshot(settings: StoreSettings, image: VerifiedSnapshotFile): Snapshot {
+  const parts = createMemoryParts(settings);
+  runUpgradesNow(parts, new MemoryWriter(parts), image);
+  return takeSnapshot(parts, 'the snapshot for a new log');
+}
+
+function prepare(parts: StoreParts, writer: UpgradeWriter): void {
+  new ProjectionRebuilder(parts, writer).suspendStale();
+  parts.settings.constraints.enforceIn(parts.engine);
+}
+
+/** Runs a transaction in which rows do not expire, since `old` has them. */
+function transact({ body, options }: UpgradeStep, { transactionParts }: StoreParts, writer: UpgradeWriter): unknown {
+  return transactionParts.expirer.pauseDuring(() => writer.transact(body, options));
+}
+
+/** Returns false if another process has written in the meantime. */
+async function runAll(
+  parts: StoreParts,
+  log: ReadableLog,
+  act: (step: UpgradeStep) => Promise<unknown>,
+  rehearses: boolean,
+): Promise<boolean> {
+  const start = await startOf(parts, log);
+  const upgrades = pendingUpgrades(parts);
+  const olds = new Map<UpgradeDefinition, OldView>();
+  for (const upgrade of upgrades) olds.set(upgrade, await readOldState(parts.settings, upgrade, log, start.base));
+  const run = new UpgradeRun(parts, start, olds);
+  const hasSeveralSteps = upgrades.length > 1 || upgrades[0]?.portions !== undefined;
+  try {
+    if (rehearses && hasSeveralSteps && !start.isResumed)
+      parts.transactionParts.expirer.pauseDuring(() => run.rehearse());
+    for (const step of run.steps()) await act(step);
+    return true;
+  } catch (error) {
+    if (run.isOvertaken(error)) return false;
+    throw run.explain(error);
+  } finally {
+    for (const { view } of olds.values()) view.close();
+  }
+}
+
+/**
+ * Finds out whether a process has ended during the upgrades. The next one continues, unless a program without them has
+ * written since: then the old state is the present one.
+ */
+async function startOf({ committer, allMetadata }: StoreParts, log: ReadableLog): Promise<UpgradeStart> {
+  const { head } = committer;
+  const base = allMetadata.at(-1)!.newest?.sequences?.[UPGRADES_BASE] ?? 0;
+  const isResumed = base > 0 && (await canRead(log, base));
+  return { base: isResumed ? base : head, head, isResumed };
+}
+
+/** True if the log still has the state at an offset. */
+async function canRead({ floor, shelf }: ReadableLog, offset: number): Promise<boolean> {
+  return floor === 1 || (await shelf.list()).some((saved) => saved >= floor - 1 && saved <= offset);
+}

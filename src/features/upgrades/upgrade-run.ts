@@ -1,0 +1,143 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { MemoirError } from '../../platform/errors.js';
+import { isThenable } from '../../platform/promises.js';
+import { UPGRADED, UPGRADES_BASE, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
+import { PublicTransaction } from '../../txn/transaction.js';
+import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../../txn/transaction-runner.js';
+import { checkStoredReferences } from '../references/check-stored-references.js';
+import type { StoreParts } from '../../full-store/full-parts.js';
+import type { OldView } from './old-state.js';
+import type { UpgradeDefinition } from './upgrade.js';
+
+/** Arguments of `transact`. */
+export interface UpgradeStep {
+  readonly body: AnyBody;
+  readonly options: AnyTransactOptions;
+}
+
+export interface UpgradeStart {
+  /** The offset of the state that the upgrades read. */
+  readonly base: number;
+  /** The head at which the first transaction must find the store. */
+  readonly head: number;
+  /** True to continue after the portions that are in the log, false to repeat them. */
+  readonly isResumed: boolean;
+}
+
+/** Some rows for an upgrade, and the value of its sequence after them. */
+interface Portion {
+  readonly rows: readonly Row[];
+  readonly state: number;
+}
+
+/** Runs pending upgrades of a store, one after the other. */
+export class UpgradeRun {
+  readonly #parts: StoreParts;
+  readonly #start: UpgradeStart;
+  readonly #upgrades: ReadonlyMap<UpgradeDefinition, OldView>;
+  #current: UpgradeDefinition | undefined;
+  /** The head at which the next transaction must find the store. */
+  #head = 0;
+
+  /** @param upgrades with the old state of each, in their order */
+  constructor(parts: StoreParts, start: UpgradeStart, upgrades: ReadonlyMap<UpgradeDefinition, OldView>) {
+    this.#parts = parts;
+    this.#start = start;
+    this.#upgrades = upgrades;
+  }
+
+  /** All transactions. Each must be committed before the next one is taken. */
+  *steps(): Generator<UpgradeStep> {
+    this.#head = this.#start.head;
+    let left = this.#upgrades.size;
+    for (const [upgrade, old] of this.#upgrades) {
+      this.#current = upgrade;
+      left--;
+      for (const portion of this.#portions(upgrade, old)) {
+        const isLast = left === 0 && portion.state === UPGRADED;
+        const body = this.#bodyOf(upgrade, old, portion, isLast);
+        yield { body, options: { expect: this.#head++, meta: { upgrade: upgrade.name } } };
+      }
+    }
+  }
+
+  /**
+   * Runs all transactions in a dry run. If there are several, one that fails would otherwise leave the data half
+   * upgraded, and the older release could not go on.
+   */
+  rehearse(): void {
+    const thrown: unknown[] = [];
+    // Violations that an upgrade has handled.
+    let handled = 0;
+    const { violations } = this.#parts.transactions.dryRun((tx) => {
+      const open = PublicTransaction.openOf(tx);
+      try {
+        for (const { body } of this.steps()) {
+          const result = body(tx);
+          if (isThenable(result)) return result;
+          // The limits are those of one transaction.
+          [open.bytes, open.changes] = [0, 0];
+        }
+      } catch (error) {
+        thrown.push(error);
+        throw error;
+      }
+      handled = open.violations.length;
+      return undefined;
+    }, NO_OPTIONS) as { readonly violations: readonly MemoirError[] };
+    if (thrown.length > 0) throw thrown[0];
+    if (violations.length > handled) throw violations[handled]!;
+  }
+
+  /** True if another process has written to the log since the start, so that the old state is out of date. */
+  isOvertaken(error: unknown): boolean {
+    return error instanceof MemoirError && error.code === 'Conflict' && this.#parts.committer.head >= this.#head;
+  }
+
+  /** Says what to do about a transaction that is too large. */
+  explain(error: unknown): unknown {
+    if (!(error instanceof MemoirError) || error.code !== 'BatchTooLarge' || error.reason !== undefined) return error;
+    const { name, portions } = this.#current!;
+    const { limit, actual } = error;
+    const advice = portions === undefined ? 'give it `portions`' : 'lower `portions.rows`';
+    return new MemoirError(error.code, `the upgrade ${name} changes too much in one transaction: ${advice}`, {
+      ...{ cause: error, ...(limit !== undefined && { limit }), ...(actual !== undefined && { actual }) },
+    });
+  }
+
+  *#portions({ name, portions }: UpgradeDefinition, { view }: OldView): Generator<Portion> {
+    if (portions === undefined) return yield { rows: [], state: UPGRADED };
+    const table = view.reader(portions.of);
+    const rows = table.scan()[Symbol.iterator]();
+    const reached = this.#parts.allMetadata.at(-1)!.sequences.get(upgradeSequence(name)) ?? 0;
+    let done = this.#start.isResumed ? Math.abs(reached) : 0;
+    for (let i = 0; i < done; i++) rows.next();
+    do {
+      const portion: Row[] = [];
+      while (portion.length < portions.rows && done + portion.length < table.size) portion.push(rows.next().value);
+      done += portion.length;
+      yield { rows: portion, state: done < table.size ? -done : UPGRADED };
+    } while (done < table.size);
+  }
+
+  #bodyOf(
+    { name, run, portions }: UpgradeDefinition,
+    old: OldView,
+    { rows, state }: Portion,
+    isLast: boolean,
+  ): AnyBody {
+    const { engine, settings } = this.#parts;
+    const hasWork = portions === undefined || rows.length > 0;
+    return (tx) => {
+      const result = hasWork ? run(old.facade, tx, rows) : undefined;
+      // It is refused, since a transaction is synchronous.
+      if (isThenable(result)) return result;
+      const open = PublicTransaction.openOf(tx);
+      open.recordSequence(upgradeSequence(name), state);
+      open.recordSequence(UPGRADES_BASE, isLast ? 0 : this.#start.base);
+      // Rows that break a reference would prevent the store from opening, so they must not be committed.
+      if (isLast) for (const _ of checkStoredReferences(engine.tables, settings.constraints.references, () => {}));
+      return undefined;
+    };
+  }
+}

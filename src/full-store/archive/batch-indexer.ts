@@ -1,0 +1,43 @@
+import { tupleOf, type AnyBatch } from '../../log/batch.js';
+import type { Entry } from '../../log/byte-log.js';
+import type { Indexer } from '../../log/indexed-log.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { StoreParts } from '../full-parts.js';
+import type { EntryDecoders } from './entry-decoders.js';
+import { collectKeys, migrationId, rowKey, UNMIGRATED_KEY } from './index-keys.js';
+
+/** @param erasure returns the offset of the newest erasure of the log */
+export function batchIndexer(
+  { log, settings }: StoreParts,
+  decoders: () => EntryDecoders,
+  erasure: () => number,
+): Indexer {
+  /** Memory has the newest batches decoded. An erasure reaches it later than the log. */
+  const asWritten = (entry: Entry): AnyBatch => {
+    const isSame = entry.offset > erasure() && decoders().schemaOf(entry.schema).isCurrent;
+    return (isSame ? log.find(entry.offset) : undefined) ?? decoders().decodeAsWritten(entry);
+  };
+  return {
+    written: { id: '', collect: (entry, add) => collectKeys(asWritten(entry), add) },
+    migrated(schema) {
+      const id = migrationId(decoders().schemaOf(schema).tables);
+      return id === undefined ? undefined : { id, collect: (entry, add) => collectChanged(decoders(), entry, add) };
+    },
+    onError: settings.onError,
+  };
+}
+
+/** Collects the keys that rows have only after their migration. Most steps leave keys as they are. */
+function collectChanged(decoders: EntryDecoders, entry: Entry, add: (key: number) => void): void {
+  const { tables } = decoders.schemaOf(entry.schema);
+  const written = new Set(decoders.decodeAsWritten(entry).changes.map(({ table, key }) => rowKey(table, tupleOf(key))));
+  try {
+    for (const { table, key } of decoders.decode(entry).changes) {
+      const migrated = rowKey(tables.get(table)!.name, tupleOf(key));
+      if (!written.has(migrated)) add(migrated);
+    }
+  } catch (error) {
+    if (!(error instanceof MemoirError) || error.code !== 'SchemaIncompatible') throw error;
+    add(UNMIGRATED_KEY);
+  }
+}

@@ -1,0 +1,77 @@
+import { currentSchema, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
+import { json } from '../../codecs/json/json-codec.js';
+import { readSchema, schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { BatchToUndo } from '../../log/archive.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { Entry, WrittenSchema } from '../../log/byte-log.js';
+import { BatchDecoder } from '../../log/format/batch-coder.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { entryDecoder } from '../../features/encoding/stored-batches.js';
+import type { StoreParts } from '../full-parts.js';
+import { storedTables, type StoredTable } from './index-keys.js';
+
+const IGNORED = { changeUnknown: () => undefined, advanceStream: () => undefined };
+
+/** The schema of entries, compared with the current one. */
+export interface EntrySchema {
+  readonly written: StoreSchema;
+  readonly tables: ReadonlyMap<string, StoredTable>;
+  readonly isCurrent: boolean;
+}
+
+/** Decodes old entries of a log for the tables that a store has now. It changes nothing in the store. */
+export class EntryDecoders {
+  /** It does not collect the fields that the definitions lack, which the store would then write. */
+  readonly today: CurrentSchema;
+  /** Converts an entry to the current schema. @throws `SchemaIncompatible`, `FormatUnknown`, `Damaged` */
+  readonly decode: (entry: Entry) => AnyBatch;
+  readonly #settings: StoreParts['settings'];
+  /** Both by fingerprint. */
+  readonly #schemas = new Map<string, EntrySchema>();
+  readonly #unconverted = new Map<string, BatchDecoder>();
+
+  constructor({ settings, engine }: Pick<StoreParts, 'settings' | 'engine'>) {
+    this.#settings = settings;
+    this.today = { ...currentSchema({ ...settings, definitions: engine.definitions }), unknownFields: undefined };
+    this.decode = entryDecoder({ ...settings, today: this.today, scheduler: platform, unknown: IGNORED });
+  }
+
+  decodeToUndo(entry: Entry): BatchToUndo {
+    let isPartial = false;
+    const unknown = { ...IGNORED, changeUnknown: () => void (isPartial = true) };
+    const today = { ...this.today, unknownFields: this.#settings.unknownFields };
+    const batch = entryDecoder({ ...this.#settings, today, scheduler: platform, unknown })(entry);
+    return { batch, isPartial };
+  }
+
+  /** An entry as it was written, whatever the definitions are now. @throws `FormatUnknown`, `Damaged` */
+  decodeAsWritten({ offset, body, schema }: Entry): AnyBatch {
+    try {
+      return (this.#unconverted.get(schema.fingerprint) ?? this.#addUnconverted(schema)).decode(body);
+    } catch (error) {
+      throw toMemoirError(error, `batch ${offset}`);
+    }
+  }
+
+  schemaOf({ fingerprint, notes }: WrittenSchema): EntrySchema {
+    let schema = this.#schemas.get(fingerprint);
+    if (schema !== undefined) return schema;
+    const written = readSchema(notes['memoir.schema'] ?? '');
+    const isCurrent = schemaText(written) === schemaText(this.today);
+    this.#schemas.set(fingerprint, (schema = { written, tables: storedTables(written, this.today), isCurrent }));
+    return schema;
+  }
+
+  #addUnconverted(schema: WrittenSchema): BatchDecoder {
+    const name = schema.notes['memoir.codec'];
+    const codec = [this.#settings.codec, json].find((one) => one.name === name);
+    if (codec === undefined)
+      throw new MemoirError('FormatUnknown', `batches were written with the codec ${name}: pass it as { codec }`);
+    const decoder = new BatchDecoder(unconvertedReaders(codec, this.schemaOf(schema).written));
+    this.#unconverted.set(schema.fingerprint, decoder);
+    return decoder;
+  }
+}

@@ -1,0 +1,242 @@
+import { ByteReader } from '../../codecs/bytes/byte-reader.js';
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
+import { json } from '../../codecs/json/json-codec.js';
+import type { Key } from '../../codecs/keys/key.js';
+import type {
+  Archive,
+  ArchivedStream,
+  BatchReader,
+  BatchToUndo,
+  OffsetRange,
+  ScannedStream,
+} from '../../log/archive.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { ReadableLog, WrittenSchema } from '../../log/byte-log.js';
+import { readSnapshotHeader, verifyChecksum } from '../../log/format/snapshot-decoder.js';
+import type { DiskSpace, IndexableLog, IndexedLog } from '../../log/indexed-log.js';
+import type { StoredBatches, StoredCursor } from '../../log/streams/stored-batches.js';
+import { MemoirError } from '../../platform/errors.js';
+import { slicedPacer, SYNC, type Pacer } from '../../platform/pacer.js';
+import { platform } from '../../platform/platform.js';
+import { runSteps, runStepsNow, settled, type Steps } from '../../platform/steps.js';
+import type { StoreParts } from '../full-parts.js';
+import { batchIndexer } from './batch-indexer.js';
+import { EntryCursor } from './entry-cursor.js';
+import { EntryDecoders } from './entry-decoders.js';
+import { rowKey, streamKey, UNMIGRATED_KEY } from './index-keys.js';
+import { IndexedStream } from './indexed-stream.js';
+import { firstWithin } from './retention-limit.js';
+import { ScannedStreams } from './scanned-streams.js';
+
+export type ArchivedLog = ReadableLog & IndexableLog;
+
+/**
+ * The log outside the process, as readers of the past see it. With a bounded `keep` and no `retain`, the store retains
+ * only what is in memory: then only streams and builds of projections read here, and no index is built.
+ */
+export class LogArchive implements Archive, StoredBatches {
+  log: ArchivedLog;
+  indexed: IndexedLog | undefined;
+  version = 0;
+  /** As of the last check. */
+  diskSpace: DiskSpace | undefined;
+  whenStable: () => Promise<void> = () => Promise.resolve();
+  readonly #parts: StoreParts;
+  /** The oldest batch that recovery loaded. */
+  readonly #loadedFrom: number;
+  readonly #scanned = new ScannedStreams();
+  readonly #damagedSnapshots = new Set<number>();
+  #decoders: { readonly tables: number; readonly decoders: EntryDecoders } | undefined;
+
+  /** Makes the store read old batches from a log. */
+  constructor(parts: StoreParts, log: ArchivedLog) {
+    this.#parts = parts;
+    this.#loadedFrom = parts.log.floor;
+    this.log = log;
+    this.use(log);
+    parts.streams.stored = this;
+  }
+
+  /** Reads from a log that was opened again. */
+  use(log: ArchivedLog): void {
+    const parts = this.#parts;
+    const erasure = (): number => this.indexed!.erasure;
+    this.log = log;
+    if (parts.settings.retain !== 'window')
+      this.indexed = log.index?.(batchIndexer(parts, () => this.decoders, erasure));
+    this.forget();
+  }
+
+  forget(): void {
+    this.version++;
+    this.#scanned.clear();
+    this.#damagedSnapshots.clear();
+    // Also drops the entries that were read ahead.
+    if (this.#parts.settings.retain !== 'window') this.#parts.retained.archive = this;
+  }
+
+  get floor(): number {
+    const { compactedBefore } = this.#parts.retention;
+    const { floor } = this.log;
+    return compactedBefore <= floor
+      ? floor
+      : Math.max(floor, Math.min(compactedBefore, this.#parts.retention.oldestUnread));
+  }
+
+  get isSync(): boolean {
+    return this.indexed !== undefined;
+  }
+
+  get windowFloor(): number {
+    const { log, settings } = this.#parts;
+    // Once batches have left the memory, it has as many as `keep` allows.
+    if (!this.isSync || log.floor > this.#loadedFrom) return Infinity;
+    return runStepsNow(firstWithin(settings.keep, this.#parts, this.indexed, SYNC));
+  }
+
+  get sizes(): Archive['sizes'] {
+    const { indexed, diskSpace: disk } = this;
+    return { ...(indexed && { bytes: indexed.bytesFrom(0) }), ...(disk && { disk }) };
+  }
+
+  /** For the tables that the store has now. */
+  get decoders(): EntryDecoders {
+    const tables = this.#parts.engine.tables.size;
+    if (this.#decoders?.tables !== tables) this.#decoders = { tables, decoders: new EntryDecoders(this.#parts) };
+    return this.#decoders.decoders;
+  }
+
+  reader(pacer: Pacer): BatchReader {
+    return new ArchiveReader(this, new EntryCursor(this, pacer));
+  }
+
+  cursor(): StoredCursor {
+    const pacer = slicedPacer(platform);
+    const entries = new EntryCursor(this, pacer);
+    return {
+      find: (offset) => {
+        const entry = pacer.isDue() ? undefined : entries.find(offset);
+        return entry && this.decoders.decode(entry);
+      },
+      load: async (offset) => {
+        // Without I/O, a reader that never waits would keep the event loop to itself.
+        if (pacer.isDue()) await pacer.pause();
+        const entry = await runSteps(entries.at(offset));
+        return this.decoders.decode(entry);
+      },
+    };
+  }
+
+  windowReader(from: number): ((offset: number) => AnyBatch) | undefined {
+    const { retained } = this.#parts;
+    if (from < retained.windowFloor) return undefined;
+    const reader = this.reader(SYNC);
+    return (offset) => {
+      retained.checkBatch(offset, SYNC);
+      return runStepsNow(reader.at(offset));
+    };
+  }
+
+  /** The batches from the first one to `last`; undefined if the log no longer has them all. */
+  readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
+    return this.log.floor > 1 ? undefined : this.#readUpTo(last);
+  }
+
+  async *#readUpTo(last: number): AsyncGenerator<AnyBatch, void, undefined> {
+    const cursor = this.cursor();
+    for (let offset = 1; offset <= last; offset++) yield cursor.find(offset) ?? (await cursor.load(offset));
+  }
+
+  *batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo> {
+    const entry = yield* new EntryCursor(this, pacer).at(offset);
+    return this.decoders.decodeToUndo(entry);
+  }
+
+  *offsetsOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<readonly number[] | undefined> {
+    const keysIn = (schema: WrittenSchema) => {
+      const stored = this.decoders.schemaOf(schema).tables.get(table);
+      const isMigrated = stored !== undefined && stored.steps.length > 0;
+      const keys = stored === undefined ? [] : [rowKey(stored.name, key), ...(isMigrated ? [UNMIGRATED_KEY] : [])];
+      return { keys, isMigrated };
+    };
+    return this.indexed && (yield* this.indexed.find({ ...range, keysIn }, pacer));
+  }
+
+  stream(name: string): ArchivedStream | undefined {
+    if (this.indexed === undefined) return undefined;
+    const { log } = this.#parts;
+    const offsetsOf = (group: number): number[] => {
+      const wanted = { keys: [streamKey(name, group)], isMigrated: false };
+      return runStepsNow(this.indexed!.find({ from: this.floor, to: log.floor - 1, keysIn: () => wanted }, SYNC));
+    };
+    const batch = (offset: number): AnyBatch => this.decoders.decode(this.indexed!.entries(offset, offset)[0]!);
+    // All three only grow, unless the version does.
+    return new IndexedStream({ name, offsetsOf, batch, state: () => `${this.version} ${this.floor + log.floor}` });
+  }
+
+  scanStream(name: string, pacer: Pacer): Steps<ScannedStream> {
+    const { retained } = this.#parts;
+    const range = { from: retained.retainedFrom, to: retained.head };
+    return this.#scanned.scan(name, retained.reader(pacer), range, this.version);
+  }
+
+  *snapshots(pacer: Pacer): Steps<readonly number[]> {
+    const offsets = pacer.isSync ? this.indexed!.snapshots() : yield* settled(this.log.shelf.list());
+    return offsets.filter((offset) => !this.#damagedSnapshots.has(offset));
+  }
+
+  *snapshot(offset: number, pacer: Pacer): Steps<Uint8Array> {
+    const { shelf } = this.log;
+    const bytes = pacer.isSync ? this.indexed!.snapshot(offset) : yield* settled(shelf.open(offset));
+    try {
+      for (const _ of verifyChecksum(readSnapshotHeader(bytes, [this.#parts.settings.codec, json])))
+        if (pacer.isDue()) yield pacer.pause();
+      return bytes;
+    } catch (cause) {
+      const error = toMemoirError(cause, shelf.pathOf?.(offset) ?? `the snapshot at offset ${offset}`);
+      if (error instanceof MemoirError && error.code === 'Damaged') void this.#setAside(offset, error);
+      throw error;
+    }
+  }
+
+  *inspectState(offset: number, pacer: Pacer): Steps<void> {
+    const { gaps, log, settings } = this.#parts;
+    // With an index, recovery has seen the schemas of all batches.
+    if (this.isSync || pacer.isSync || settings.projections.length === 0) return;
+    if (offset >= log.floor || offset < this.floor) return;
+    const { schema } = yield* new EntryCursor(this, pacer).at(offset);
+    gaps.addOlderSchema(this.decoders.schemaOf(schema).written, this.decoders.today, offset);
+  }
+
+  /** The read goes on from another snapshot. A writer builds this one again when it is next opened. */
+  async #setAside(offset: number, error: MemoirError): Promise<void> {
+    const { settings, feed } = this.#parts;
+    this.#damagedSnapshots.add(offset);
+    // A transaction may be running, in which `onError` could not use the store.
+    await platform.pause();
+    settings.onError(error);
+    if (!feed.closed) await this.log.shelf.setAside?.(offset).catch(settings.onError);
+  }
+}
+
+class ArchiveReader implements BatchReader {
+  readonly #archive: LogArchive;
+  readonly #cursor: EntryCursor;
+
+  constructor(archive: LogArchive, cursor: EntryCursor) {
+    this.#archive = archive;
+    this.#cursor = cursor;
+  }
+
+  *at(offset: number): Steps<AnyBatch> {
+    const entry = this.#cursor.find(offset) ?? (yield* this.#cursor.at(offset));
+    return this.#archive.decoders.decode(entry);
+  }
+
+  /** A batch begins with its offset and time in every schema, so this works where it cannot be converted, too. */
+  *timeOf(offset: number): Steps<number> {
+    const from = new ByteReader((yield* this.#cursor.at(offset)).body);
+    from.long();
+    return from.long();
+  }
+}

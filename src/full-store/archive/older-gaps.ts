@@ -1,0 +1,37 @@
+import type { SchemaRange } from '../../log/indexed-log.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { StoreParts } from '../full-parts.js';
+import { EntryDecoders } from './entry-decoders.js';
+import type { ArchivedLog } from './log-archive.js';
+
+/** A projection is rebuilt when the store is opened, so its batch follows the change of the schema and the upgrades. */
+const SEARCHED_BATCHES_MAX = 100_000;
+
+/**
+ * Records where the batches that recovery does not load were written without a projection. Only their schemas are read,
+ * and the first batches after such a gap.
+ */
+export async function addOlderGaps(
+  parts: Pick<StoreParts, 'gaps' | 'settings' | 'engine'>,
+  log: ArchivedLog,
+  firstLoaded: number,
+): Promise<void> {
+  const { gaps, settings } = parts;
+  if (settings.projections.length === 0) return;
+  const decoders = new EntryDecoders(parts);
+  const findRebuilds = async ({ from, to }: SchemaRange): Promise<void> => {
+    for await (const entry of log.read(from, Math.min(to, firstLoaded - 1, from + SEARCHED_BATCHES_MAX))) {
+      gaps.addBatch(decoders.decodeAsWritten(entry));
+      if (!gaps.awaitsRebuild) return;
+    }
+  };
+  for (const range of log.schemas?.() ?? []) {
+    if (range.from >= firstLoaded) return;
+    gaps.addSchema(decoders.schemaOf(range.schema).written, decoders.today, range.from);
+    if (!gaps.awaitsRebuild) continue;
+    await findRebuilds(range).catch((error: unknown) => {
+      // The read that reaches these batches fails, not the opening.
+      if (!(error instanceof MemoirError)) throw error;
+    });
+  }
+}

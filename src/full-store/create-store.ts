@@ -1,0 +1,53 @@
+import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { Projection, TablesOf } from '../features/projections/definition/projection-types.js';
+import { MemoryWriter } from './writers/memory-writer.js';
+import { memoryStore } from './compose-store.js';
+import { MachineSetup } from '../features/state-machines/machine-setup.js';
+import { createMemoryParts } from './memory-parts.js';
+import { checkStoredReferences } from '../features/references/check-stored-references.js';
+import { ProjectionRebuilder } from '../features/projections/projection-rebuilder.js';
+import { resolveStoreOptions } from './full-settings.js';
+import { runUpgradesNow } from '../features/upgrades/run-upgrades.js';
+import type { StoreOptions } from './types/options.js';
+import type { Store } from './types/writable-store.js';
+
+/**
+ * Creates a store in memory. Its transactions are synchronous, and `keep` says how much history it retains.
+ *
+ * @param options the tables and other settings; see {@link StoreOptions}
+ * @returns the store, empty and at offset 0 unless it starts from a `snapshot`
+ * @throws `DefinitionInvalid`, which names the invalid option and says how to correct it
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ *
+ * const tasks = table(t.strict({ id: t.string, done: t.boolean }), { primaryKey: 'id' });
+ * const store = createStore({ tables: { tasks } });
+ * store.transact((tx) => tx.tasks.insert({ id: 't1', done: false }));
+ * store.transact((tx) => tx.tasks.update('t1', { done: true }));
+ * console.log(store.asOf(1).tasks.get('t1')?.done, store.now().tasks.get('t1')?.done); // false true
+ * ```
+ */
+export function createStore<
+  const S extends Tables,
+  E extends Events = NoEvents,
+  const P extends readonly Projection[] = readonly [],
+>(options: StoreOptions<S, E> & { readonly projections?: P }): Store<S & TablesOf<P>, E> {
+  const settings = resolveStoreOptions(options);
+  const parts = createMemoryParts(settings);
+  const { constraints, onError, snapshot } = settings;
+  parts.transactionParts.streamState.checkOption();
+  const writer = new MemoryWriter(parts);
+  if (snapshot !== undefined) {
+    runUpgradesNow(parts, writer, snapshot);
+    for (const _ of checkStoredReferences(parts.engine.tables, constraints.references, onError));
+  }
+  new ProjectionRebuilder(parts, writer).rebuildStaleNow();
+  const store = memoryStore(parts, writer);
+  settings.machine?.attach(new MachineSetup(parts));
+  // `WritableStore` does not know the types of the tables; this cast adds them.
+  return store as unknown as Store<S & TablesOf<P>, E>;
+}

@@ -1,0 +1,41 @@
+import { currentSchema } from '../codecs/evolution/current-schema.js';
+import { MemoryLog } from '../log/memory/memory-log.js';
+import { Engine } from '../projections/tables/engine.js';
+import { LoadedState, type LoadOptions } from '../features/snapshots/snapshot-loader.js';
+import type { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
+import type { StoreSettings } from './full-settings.js';
+import { createStoreParts, type StoreParts } from './full-parts.js';
+import { StateHashHistory } from '../txn/metadata/state-hash-history.js';
+import { StoreMetadata } from '../txn/metadata/store-metadata.js';
+import { MemoryCommitter } from '../txn/commit/committer.js';
+import { adoptProjections } from '../features/projections/build/stored-projections.js';
+
+/** Creates the parts of a store whose log is in memory, and loads its snapshot, if any. */
+export function createMemoryParts(settings: StoreSettings, lineage = settings.lineage): StoreParts {
+  const { definitions, snapshot, development, filterRows, idWindow, stateHash } = settings;
+  const engine = new Engine(definitions, filterRows);
+  const loaded =
+    snapshot === undefined
+      ? undefined
+      : loadSnapshot(snapshot, engine, { today: currentSchema(settings), development, stateHash });
+  const log = new MemoryLog(lineage, { head: snapshot?.offset ?? 0, lastAt: loaded?.at ?? -Infinity });
+  const metadata = new StoreMetadata(idWindow, stateHash ? new StateHashHistory() : undefined);
+  if (loaded !== undefined) {
+    adoptProjections(loaded, settings, { written: snapshot!.schema, today: currentSchema(settings) });
+    metadata.reset(loaded);
+  }
+  const parts = createStoreParts({
+    ...{ settings, engine, log, metadata },
+    createCommitter: (feed, retention) => new MemoryCommitter(log, feed, retention),
+  });
+  // Starts to build the indexes of a snapshot in the background.
+  if (loaded !== undefined) parts.retention.trim();
+  return parts;
+}
+
+/** Fills the tables of a new store synchronously. */
+function loadSnapshot(image: VerifiedSnapshotFile, engine: Engine, options: LoadOptions): LoadedState {
+  let loaded: LoadedState | undefined;
+  for (const step of LoadedState.load(image, engine, options)) loaded = step;
+  return loaded!;
+}

@@ -1,0 +1,252 @@
+import { RetainedLog } from '../../log/retained-log.js';
+import { DEFAULT_KEEP } from '../../log/retention-options.js';
+import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
+import { LogArchive, type ArchivedLog } from '../archive/log-archive.js';
+import { addOlderGaps } from '../archive/older-gaps.js';
+import type { NamedConsumers } from '../../features/named-consumers/named-consumers.js';
+import { assert } from '../../platform/assert.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { currentSchema, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { UnknownDataSink } from '../../log/format/batch-coder.js';
+import type { BatchFormat } from '../../log/format/batch-schema.js';
+import type { ReadableLog } from '../../log/byte-log.js';
+import type { Feed } from '../../log/memory/feed.js';
+import { MemoryLog } from '../../log/memory/memory-log.js';
+import { Engine } from '../../projections/tables/engine.js';
+import { applyBatch, loadBatch, withReplacedRows } from '../../projections/tables/apply-batch.js';
+import type { Retention } from '../../projections/history/retention.js';
+import { platform } from '../../platform/platform.js';
+import type { StoreSettings } from '../full-settings.js';
+import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
+import { createStoreParts, type StoreParts } from '../full-parts.js';
+import type { StoreMetadata } from '../../txn/metadata/store-metadata.js';
+import { ProjectionGaps } from '../../features/projections/build/projection-gaps.js';
+import { StoredSchemas } from './stored-schemas.js';
+import { forgetMissingTables } from '../../features/projections/build/projection-versions.js';
+import { knownChanges } from '../../features/projections/build/stored-projections.js';
+import {
+  readBeforeSnapshot,
+  readStoredBatches,
+  loadNewestSnapshot,
+  approximateBytes,
+} from '../../features/encoding/stored-batches.js';
+import type { LogReadOptions, StoredBatch } from '../../features/encoding/stored-batches.js';
+import type { Committer } from '../../txn/commit/committer.js';
+
+/** Length of a time slice of recovery, in ms. */
+export const SLICE_MS = 8;
+
+/** Recovered batches after which retention is applied. */
+const BATCHES_PER_TRIM = 1024;
+
+export interface DurableCommitterInit {
+  readonly log: MemoryLog;
+  readonly retained: RetainedLog;
+  readonly metadata: StoreMetadata;
+  readonly feed: Feed;
+  readonly retention: Retention;
+  readonly written: () => BatchFormat;
+}
+
+export interface RecoverOptions {
+  readonly settings: StoreSettings;
+  readonly durableLog: ArchivedLog;
+  /** Metadata of the batches that readers can see and, if the store writes, metadata that includes pending batches. */
+  readonly allMetadata: readonly [StoreMetadata, StoreMetadata?];
+  readonly createCommitter: (init: DurableCommitterInit) => Committer;
+  /** Followers that need batches which retention would drop. */
+  readonly consumers?: NamedConsumers | undefined;
+  /** Counts the batches after the newest snapshot. */
+  readonly schedule?: SnapshotSchedule;
+  /** True if the log deletes nothing, so that no batches have to be loaded for consumers. */
+  readonly retainsAll?: () => boolean;
+  /** False to read only what the present state needs. */
+  readonly hasHistory?: boolean;
+}
+
+/** A store in the state of a log, and its way to the batches that are not in memory. */
+export interface RecoveredStore {
+  readonly parts: StoreParts;
+  readonly archive: LogArchive;
+}
+
+/** True if old batches can be read synchronously when somebody asks for them, so that they need not be loaded. */
+function readsOnDemand({ settings, durableLog }: RecoverOptions): boolean {
+  return settings.retain !== 'window' && durableLog.canIndex === true;
+}
+
+/** As in `Retention`. */
+function isLogComplete(options: RecoverOptions): boolean {
+  return readsOnDemand(options) && options.retainsAll?.() === true;
+}
+
+/** The offset of the oldest batch to load into memory. */
+function firstLoaded(options: RecoverOptions, snapshot: LoadedState | undefined): number {
+  const { settings, durableLog, consumers, hasHistory = true } = options;
+  const { keep, retain } = settings;
+  const { floor, head } = durableLog;
+  // A limit of age or size alone does not tell where to begin, and the log may be much longer than it allows.
+  const unknown = retain === 'window' ? Infinity : DEFAULT_KEEP.batches;
+  const batches = keep === 'all' ? Infinity : (keep.batches ?? unknown);
+  let first = hasHistory ? head + 1 - batches : head + 1;
+  if (snapshot !== undefined && readsOnDemand(options)) {
+    // If a wrong clock has dated the newest batch ahead, loading it corrects its time.
+    first = Math.max(first, snapshot.head + (snapshot.at > platform.clock() ? 0 : 1));
+  }
+  const held = isLogComplete(options) ? undefined : consumers?.oldestHeld;
+  return Math.max(floor, Math.min(first, held ?? Infinity));
+}
+
+/** True if all batches must be decoded: only then sizes of rows and versions of projections are known. */
+function needsDecoded({ keep, projections }: StoreSettings): boolean {
+  return projections.length > 0 || (keep !== 'all' && keep.bytes !== undefined);
+}
+
+/** @param unknown receives what the log has of tables and event types that are not defined */
+export function logReadOptions(
+  settings: StoreSettings,
+  durableLog: ReadableLog,
+  today: CurrentSchema,
+  unknown: UnknownDataSink,
+): LogReadOptions {
+  const { codec, development, onError, stateHash } = settings;
+  return { durableLog, codec, development, stateHash, onError, today, scheduler: platform, unknown };
+}
+
+/** Recovers a store from the newest snapshot of its log and the batches after it. */
+export async function recoverStore(options: RecoverOptions): Promise<RecoveredStore> {
+  const { settings, durableLog, allMetadata, createCommitter, consumers, schedule } = options;
+  const [metadata, pending = metadata] = allMetadata;
+  const today = currentSchema(settings);
+  const schemas = new StoredSchemas(today);
+  const gaps = new ProjectionGaps(settings.projections);
+  const recovery = {
+    ...logReadOptions(settings, durableLog, today, metadata),
+    onSchema: (written: StoreSchema, from: number): void => {
+      schemas.add(written, from);
+      if (from > 0) gaps.addSchema(written, today, from);
+    },
+  };
+  const empty = (): Engine => new Engine(settings.definitions, settings.filterRows);
+  const isEager = !readsOnDemand(options) && !needsDecoded(settings);
+  const known = isEager ? await readBeforeSnapshot(durableLog, firstLoaded(options, undefined)) : [];
+  const loaded = await loadNewestSnapshot(recovery, empty);
+  const { engine, head: snapshotHead } = loaded ?? { engine: empty(), head: 0 };
+  engine.trackDuplicates();
+  if (loaded !== undefined) {
+    forgetMissingTables(loaded, settings.projections);
+    metadata.reset(loaded);
+  }
+  const { head } = durableLog;
+  const firstKept = firstLoaded(options, loaded);
+  const firstRead = Math.min(firstKept, snapshotHead + 1);
+  if (readsOnDemand(options)) await addOlderGaps({ gaps, settings, engine }, durableLog, firstRead);
+  const onEntry = schedule?.startAfter(snapshotHead, loaded?.snapshotBytes ?? 0);
+  const batches = readStoredBatches({ ...recovery, ...(onEntry && { onEntry }) }, firstRead, known);
+  // Batches that retention does not keep need no history.
+  const lastAt =
+    firstKept <= snapshotHead + 1 ? undefined : await loadBatches(firstKept - 1, batches, engine, metadata, head);
+  const atStart = firstKept === snapshotHead + 1 ? loaded?.at : lastAt;
+  const log = new MemoryLog(durableLog.lineage, { head: firstKept - 1, lastAt: atStart ?? -Infinity });
+  const retained = new RetainedLog(log);
+  const parts = createStoreParts({
+    ...{ settings, engine, log, retained, metadata, pending, gaps },
+    createCommitter: (feed, retention, written) =>
+      createCommitter({ log, retained, metadata, feed, retention, written }),
+  });
+  const { retention } = parts;
+  const archive = new LogArchive(parts, durableLog);
+  retention.isLogComplete = isLogComplete(options);
+  consumers?.attach(parts);
+  await replay(parts, batches, snapshotHead, head);
+  schemas.checkOwner(settings.upgrades);
+  markChangedProjections(parts, schemas.newest(head > snapshotHead), today);
+  if (pending !== metadata) pending.reset({ head: log.head, ...metadata.capture() });
+  checkUniqueKeys(engine);
+  retention.startAt(Math.max(snapshotHead, firstKept - 1));
+  retention.trim();
+  parts.feed.reset();
+  return { parts, archive };
+}
+
+/** Marks the projections of which the schema of the newest state shows that they are out of date. */
+function markChangedProjections(parts: StoreParts, written: StoreSchema | undefined, today: CurrentSchema): void {
+  const { settings, metadata, gaps, log } = parts;
+  // Before the first batch, there is nothing to rebuild.
+  if (written === undefined || log.head === 0) return;
+  gaps.addMigrations({ written, today }, log.head);
+  gaps.addRebuilds((name) => metadata.sequences.get(name));
+  for (const [sequence, value] of knownChanges(settings.projections, metadata.sequences, { written, today }))
+    metadata.setSequence(sequence, value);
+}
+
+/** Adds batches to the log in memory, and applies those that a snapshot does not have. */
+async function replay(
+  { engine, log, metadata, gaps, retention, settings }: StoreParts,
+  batches: AsyncIterable<StoredBatch>,
+  snapshotHead: number,
+  head: number,
+): Promise<void> {
+  const needsAll = needsDecoded(settings);
+  for await (const stored of batches) {
+    // The newest batch is read most often.
+    if (stored.offset <= snapshotHead && stored.offset < head && stored.canStayEncoded && !needsAll) {
+      log.appendEncoded(stored);
+      retention.recordBatch(engine.version, stored.body.length);
+      continue;
+    }
+    const batch = stored.decode();
+    if (batch.offset > snapshotHead) {
+      const hashed = metadata.hash && withReplacedRows(engine, batch);
+      applyBatch(engine, batch);
+      metadata.recover(batch, head, hashed);
+    }
+    if (metadata.lastPartial === batch.offset) metadata.partial.add(batch.offset);
+    gaps.addBatch(batch);
+    log.append([batch], { expect: log.head });
+    retention.recordBatch(engine.version, approximateBytes(batch));
+    if (batch.offset % BATCHES_PER_TRIM === 0) retention.trim();
+  }
+}
+
+/** Applies the batches up to an offset without history, and returns the commit time of the last one. */
+async function loadBatches(
+  last: number,
+  batches: AsyncGenerator<StoredBatch, void, undefined>,
+  engine: Engine,
+  metadata: StoreMetadata,
+  head: number,
+): Promise<number> {
+  try {
+    for (;;) {
+      const { value: stored } = await batches.next();
+      assert(stored !== undefined, 'the log has every entry up to its head');
+      const batch = stored.decode();
+      const hashed = metadata.hash && withReplacedRows(engine, batch);
+      loadBatch(engine, batch);
+      metadata.recover(batch, head, hashed);
+      if (batch.offset < last) continue;
+      engine.endTransaction();
+      return batch.at;
+    }
+  } catch (error) {
+    // Closes the file that is being read.
+    await batches.return();
+    throw error;
+  }
+}
+
+/** Checks unique indexes: one may have been made unique after the batches were written. @throws `UniqueViolation` */
+export function checkUniqueKeys(engine: Engine): void {
+  const duplicate = engine.findDuplicate();
+  if (duplicate === undefined) return engine.stopTrackingDuplicates();
+  const { table, index, key, slot } = duplicate;
+  const { name } = index.plan;
+  throw new MemoirError(
+    'UniqueViolation',
+    `table ${table.name} has two rows with the key ${key.map(show).join(', ')} in the unique index ${name}: ` +
+      'open the log without `unique`, and correct the rows',
+    { table: table.name, index: name, key, row: table.rows.at(slot) },
+  );
+}

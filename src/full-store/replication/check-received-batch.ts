@@ -1,0 +1,143 @@
+import type { EventDefinition } from '../../features/events/event.js';
+import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
+import { compareKeys } from '../../codecs/keys/key.js';
+import { copyPlain, freezePlain, isPlainObject } from '../../codecs/values/plain-data.js';
+import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../../log/batch.js';
+import { NO_EVENTS } from '../../log/format/batch-coder.js';
+import type { Engine } from '../../projections/tables/engine.js';
+import { checkNextOffset } from './batch-applier.js';
+import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../features/effects/outbox-tables.js';
+import { refusal, type EventDefinitions } from '../../features/events/emitted-events.js';
+import { STREAM_TABLES } from '../../features/events/stream-state/stream-tables.js';
+
+/** The store that receives the batch. */
+export interface ReceivingStore {
+  readonly engine: Engine;
+  readonly events: EventDefinitions;
+  readonly development: boolean;
+  readonly head: number;
+}
+
+/**
+ * Copies a batch from another store and checks it: rows and events against their codecs, and keys against their rows.
+ * The previous rows are taken from the state that it is applied to. Unique indexes are not checked, because the batch
+ * has already been committed.
+ *
+ * @throws `Conflict` if it does not follow the head, `Damaged` if it is not a batch, `DefinitionInvalid` for an
+ *   undefined table, `RowInvalid`, `UnknownField`, `EventUnknown`, `EventInvalid`, `MetaInvalid`
+ */
+export function checkReceivedBatch(given: unknown, receiving: ReceivingStore): AnyBatch {
+  const batch = checkObject(given, 'a batch');
+  const { offset, at, id, hasGeneratedId, meta = {}, changes, events = NO_EVENTS, sequences } = batch;
+  if (!isOffset(offset) || !Number.isSafeInteger(at) || !Array.isArray(changes) || !Array.isArray(events))
+    throw damaged(`not a valid batch (offset ${show(offset)}, time ${show(at)}): pass a batch from a store's stream`);
+  // Checked first: a repeated batch may not fit the present state, and must be reported as a conflict.
+  checkNextOffset(offset, receiving.head);
+  if (id !== undefined && typeof id !== 'string')
+    throw damaged(`the id of batch ${offset} must be a string, got ${show(id)}`);
+  if (!isPlainObject(meta))
+    throw new MemoirError('MetaInvalid', `the meta of batch ${offset} must be a plain object, got ${show(meta)}`, {
+      offset,
+    });
+  const frozen = <A>(value: A): A => {
+    if (receiving.development) freezePlain(value);
+    return value;
+  };
+  try {
+    return createBatch({
+      offset,
+      at: at as number,
+      id,
+      hasGeneratedId: hasGeneratedId === true,
+      meta: frozen(copyPlain(meta, 'MetaInvalid') as Meta),
+      changes: frozen(changes.map((change) => checkChange(change, offset, receiving))),
+      events: events.length === 0 ? NO_EVENTS : frozen(events.map((event) => checkEvent(event, offset, receiving))),
+      sequences: sequences === undefined ? undefined : frozen(checkSequences(sequences, offset)),
+    });
+  } catch (error) {
+    throw toMemoirError(error, `batch ${offset}`);
+  }
+}
+
+function checkChange(given: unknown, offset: number, { engine }: ReceivingStore): AnyChange {
+  const { table: name, key, after: row } = checkObject(given, `a change of batch ${offset}`);
+  const table = typeof name === 'string' ? engine.tables.get(name) : undefined;
+  if (table === undefined) throw undefinedTable(name, offset);
+  const after =
+    row === undefined
+      ? undefined
+      : (table.definition.normalize(row, new TraversalLimits('RowInvalid')) as AnyChange['after']);
+  const primaryKey = table.toPrimaryKey(key);
+  if (after !== undefined && compareKeys(table.keyOf(after), primaryKey) !== 0)
+    throw damaged(`batch ${offset} has a row of ${table.name} whose primary key is not ${show(key)}`);
+  const before = table.rowByKey(primaryKey);
+  if (before === undefined && after === undefined)
+    throw damaged(
+      `batch ${offset} deletes ${table.name} ${show(key)}, which does not exist, so it is from another log`,
+    );
+  return { table: table.name, key: copyPlain(key, 'Damaged'), kind: kindOf(before, after), before, after };
+}
+
+function undefinedTable(name: unknown, offset: number): MemoirError {
+  const isOutbox = name === EFFECTS_TABLE || name === DELIVERIES_TABLE;
+  const option = isOutbox ? 'effects' : STREAM_TABLES.has(name as string) ? 'streamsAsState' : undefined;
+  const problem = `batch ${offset} changes the table ${show(name)}, which the replica does not define`;
+  return new MemoirError(
+    'DefinitionInvalid',
+    option === undefined ? problem : `${problem}: pass it the same \`${option}\``,
+    {
+      ...(typeof name === 'string' && { table: name }),
+      offset,
+    },
+  );
+}
+
+function checkEvent(given: unknown, offset: number, { events }: ReceivingStore): AnyEvent {
+  const { type, data, stream, position } = checkObject(given, `an event of batch ${offset}`);
+  const definition = events.get(type as string);
+  if (definition === undefined)
+    throw new MemoirError('EventUnknown', `batch ${offset} has an event of the undefined type ${show(type)}`, {
+      offset,
+    });
+  const isPositionValid =
+    typeof stream === 'string' ? isOffset(position) : stream === undefined && position === undefined;
+  if (!isPositionValid)
+    throw damaged(`batch ${offset} has an event at position ${show(position)} of stream ${show(stream)}`);
+  return {
+    type: type as string,
+    data: checkEventData(type as string, definition, data),
+    stream: stream as string | undefined,
+    position: position as number | undefined,
+  };
+}
+
+function checkEventData(type: string, { normalize }: EventDefinition, data: unknown): AnyEvent['data'] {
+  try {
+    return normalize(data, new TraversalLimits('EventInvalid')) as AnyEvent['data'];
+  } catch (error) {
+    throw refusal(type, error);
+  }
+}
+
+function checkSequences(given: unknown, offset: number): Readonly<Record<string, number>> {
+  const all = Object.entries(checkObject(given, `the sequences of batch ${offset}`));
+  const invalid = all.find(([, last]) => !Number.isSafeInteger(last));
+  if (invalid !== undefined)
+    throw damaged(`sequence ${invalid[0]} of batch ${offset} must be an integer, got ${show(invalid[1])}`);
+  return Object.fromEntries(all) as Readonly<Record<string, number>>;
+}
+
+function checkObject(given: unknown, what: string): Readonly<Record<string, unknown>> {
+  if (isPlainObject(given)) return given;
+  throw new ValueError('Damaged', `${what} must be an object, got ${show(given)}: pass a batch from a store's stream`);
+}
+
+function isOffset(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) > 0;
+}
+
+function damaged(message: string): MemoirError {
+  return new MemoirError('Damaged', message);
+}

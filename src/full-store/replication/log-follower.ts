@@ -1,0 +1,189 @@
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { FollowedLog } from '../../log/byte-log.js';
+import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
+import { StateHashHistory } from '../../txn/metadata/state-hash-history.js';
+import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
+import type { StoreSettings } from '../full-settings.js';
+import type { StoreParts } from '../full-parts.js';
+import { BatchApplier } from './batch-applier.js';
+import { decodeBatches } from '../../features/encoding/stored-batches.js';
+import { logReadOptions, recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
+import { replaceHistory, replaceState } from '../restore.js';
+import { readHistory, readState } from './read-state.js';
+
+type OpenLog = () => Promise<FollowedLog>;
+
+/** Attempts to read a log. The writer may delete files while they are read, which looks like damage. */
+const ATTEMPTS = 4;
+
+/** Checks before a log replaces the state: the first may take damage at the end for an append in progress. */
+const LOOKS = 3;
+
+/** The wait before the second attempt, in ms. It doubles with each: replacing a folder takes a moment. */
+const FIRST_WAIT_MS = 50;
+
+/** Codes of errors that can mean that the writer has moved on, so that reading again may succeed. */
+const MOVED: readonly unknown[] = ['LineageChanged', 'OffsetCompacted', 'OffsetInvalid', 'Damaged'];
+
+/** Reads a log and returns what follows it while another process writes it. @throws `Damaged`, `SchemaIncompatible` */
+export async function followLog(settings: StoreSettings, open: OpenLog): Promise<LogFollower> {
+  return await attempt(open, async (source, compactions) => {
+    let committer: Committer | undefined;
+    const recovered = await recoverStore({
+      // The writer may remove old batches faster than they can be read.
+      ...{ settings, durableLog: source, hasHistory: compactions < ATTEMPTS / 2 },
+      allMetadata: [new StoreMetadata(settings.idWindow, settings.stateHash ? new StateHashHistory() : undefined)],
+      createCommitter: ({ log, feed, retention }) => (committer = new MemoryCommitter(log, feed, retention)),
+    });
+    return new LogFollower(recovered, committer!, source, open);
+  });
+}
+
+/**
+ * Opens and reads a log, again if the writer has moved on in the meantime. Closes the log if it cannot be read.
+ *
+ * @param read also gets the number of attempts that failed because the writer had removed old batches
+ */
+async function attempt<A>(open: OpenLog, read: (source: FollowedLog, compactions: number) => Promise<A>): Promise<A> {
+  let compactions = 0;
+  for (let left = ATTEMPTS, waitMs = FIRST_WAIT_MS; ; left--, waitMs *= 2) {
+    let source: FollowedLog | undefined;
+    try {
+      source = await open();
+      return await read(source, compactions);
+    } catch (error) {
+      await source?.close();
+      if (left === 1 || !hasMoved(error)) throw error;
+      if ((error as MemoirError).code === 'OffsetCompacted') compactions++;
+    }
+    await platform.wait(waitMs);
+  }
+}
+
+function hasMoved(error: unknown): boolean {
+  return error instanceof MemoirError && MOVED.includes(error.code);
+}
+
+/**
+ * Applies the batches that another process appends to a log. If the log is restored, or drops batches before they were
+ * read, it reads the whole log again and replaces the state, which streams see as a reset.
+ */
+export class LogFollower {
+  readonly parts: StoreParts;
+  readonly archive: RecoveredStore['archive'];
+  readonly #applier: BatchApplier;
+  readonly #open: OpenLog;
+  #source: FollowedLog;
+  #isClosing = false;
+  /** Ends when the log cannot be continued, and the state has been read again. */
+  #round: Promise<void> = Promise.resolve();
+  #isReadingAgain = false;
+  readonly #following: Promise<void>;
+  #closed: Promise<void> | undefined;
+
+  constructor({ parts, archive }: RecoveredStore, committer: Committer, source: FollowedLog, open: OpenLog) {
+    const { engine, allMetadata, transactions } = parts;
+    this.parts = parts;
+    this.archive = archive;
+    this.#applier = new BatchApplier({ engine, committer, allMetadata, transactions });
+    this.#source = source;
+    this.#open = open;
+    this.#following = this.#follow();
+    archive.whenStable = async () => {
+      // `#follow` reports the error.
+      if (this.#isReadingAgain || this.#source.isBehindErasure === true) await Promise.allSettled([this.#round]);
+    };
+  }
+
+  async close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  async #close(): Promise<void> {
+    this.#isClosing = true;
+    this.parts.streams.stop();
+    try {
+      await this.#source.close();
+      await this.#following;
+    } finally {
+      this.#end();
+    }
+  }
+
+  #end(): void {
+    this.parts.streams.close();
+    this.parts.log.close();
+  }
+
+  /**
+   * Runs until the follower is closed or the log cannot be read, which is reported and leaves the last state readable.
+   */
+  async #follow(): Promise<void> {
+    try {
+      for (let rereadAt = -1; !this.#isOver(); rereadAt = this.parts.log.head)
+        await (this.#round = this.#followUntilMoved(rereadAt));
+    } catch (error) {
+      if (this.#isOver()) return;
+      this.parts.settings.onError(error);
+      this.#end();
+      await this.#source.close().catch((failure: unknown) => this.parts.settings.onError(failure));
+    }
+  }
+
+  /** @param rereadAt the head when the log was last read again */
+  async #followUntilMoved(rereadAt: number): Promise<void> {
+    try {
+      await this.#applyAll();
+    } catch (error) {
+      // Damage right after the log was read again is real: reading it once more would not help.
+      const isStuck = rereadAt === this.parts.log.head && (error as MemoirError).code === 'Damaged';
+      if (isStuck || !hasMoved(error)) throw error;
+      this.#isReadingAgain = true;
+      await this.#readAgain(error as MemoirError);
+      this.#isReadingAgain = false;
+    }
+  }
+
+  /** A method, so that the compiler does not assume that it is unchanged after an await. */
+  #isOver(): boolean {
+    return this.#isClosing;
+  }
+
+  async #applyAll(): Promise<void> {
+    const { log, settings, engine, metadata, gaps } = this.parts;
+    const source = this.#source;
+    const today = currentSchema({ ...settings, definitions: engine.definitions });
+    const onSchema = (written: StoreSchema, from: number): void => gaps.addSchema(written, today, from);
+    const recovery = { ...logReadOptions(settings, source, today, metadata), onSchema };
+    for await (const batch of decodeBatches(recovery, source.follow(log.head + 1))) {
+      if (this.#isOver()) return;
+      if (log.lineage === '') log.setLineage(source.lineage);
+      this.#applier.apply(batch);
+      gaps.addBatch(batch);
+    }
+  }
+
+  /** Reads the whole log again and replaces the state. @throws `reason` if there is no log any more */
+  async #readAgain(reason: MemoirError): Promise<void> {
+    const { erasure = 0 } = this.#source;
+    await this.#source.close();
+    const isReplaced = reason.code === 'LineageChanged';
+    if (reason.reason === 'LogRewound') this.parts.settings.onError(reason);
+    await attempt(this.#open, async (source) => {
+      if (source.lineage === '' && this.parts.log.lineage !== '') throw reason;
+      for (let i = 0; i < LOOKS; i++) await source.look();
+      const isErased = source.lineage === this.parts.log.lineage && (source.erasure ?? 0) > erasure;
+      const same = isErased ? await readHistory(this.parts, source) : undefined;
+      const state = same?.state ?? (await readState(this.parts, source));
+      this.#source = source;
+      if (this.#isOver()) return await source.close();
+      this.archive.use(source);
+      if (same !== undefined) replaceHistory(this.parts, state, same.history);
+      else replaceState(this.parts, state, source.lineage, isReplaced);
+    });
+  }
+}

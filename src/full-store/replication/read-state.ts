@@ -1,0 +1,74 @@
+import { StateHash, tableLabel } from '../../codecs/values/state-hash.js';
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { ReadableLog } from '../../log/byte-log.js';
+import { loadBatch, withReplacedRows } from '../../projections/tables/apply-batch.js';
+import { Engine } from '../../projections/tables/engine.js';
+import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
+import { loadNewestSnapshot, readBatches } from '../../features/encoding/stored-batches.js';
+import { checkUniqueKeys, logReadOptions } from '../recovery/recover-store.js';
+import type { ReplacementState } from '../restore.js';
+import type { StoreParts } from '../full-parts.js';
+
+/** Loads the newest snapshot and the batches after it into a new engine. */
+export async function readState(
+  { settings, engine: present }: Pick<StoreParts, 'settings' | 'engine'>,
+  source: ReadableLog,
+): Promise<ReplacementState> {
+  const { definitions, version } = present;
+  const { filterRows, idWindow, stateHash } = settings;
+  const metadata = new StoreMetadata(idWindow);
+  const recovery = logReadOptions(settings, source, currentSchema({ ...settings, definitions }), metadata);
+  const empty = (): Engine => new Engine(definitions, filterRows, version);
+  const loaded = await loadNewestSnapshot(recovery, empty);
+  const { engine, head: start } = loaded ?? { engine: empty(), head: 0 };
+  engine.trackDuplicates();
+  if (loaded !== undefined) metadata.reset(loaded);
+  const rows = stateHash ? (loaded?.rows ?? new StateHash()) : undefined;
+  let [head, at] = [start, loaded?.at ?? -Infinity];
+  for await (const batch of readBatches(recovery, head + 1)) {
+    if (rows !== undefined) hashChanges(rows, withReplacedRows(engine, batch));
+    loadBatch(engine, batch);
+    metadata.apply(batch);
+    [head, at] = [batch.offset, batch.at];
+  }
+  engine.endTransaction();
+  checkUniqueKeys(engine);
+  return { engine, head, at, rows, ...metadata.capture() };
+}
+
+/**
+ * Reads the state of a store, and the batches that it has, again from a log: values were erased there.
+ *
+ * @returns undefined if the log no longer has them, so that only a newer state can be read
+ */
+export async function readHistory(
+  parts: StoreParts,
+  source: ReadableLog,
+): Promise<{ readonly state: ReplacementState; readonly history: readonly AnyBatch[] } | undefined> {
+  const { head, floor } = parts.log;
+  if (source.head < head || source.floor > head + 1) return undefined;
+  const { lineage, shelf } = source;
+  const upToHead: ReadableLog = {
+    ...{ lineage, shelf, head, floor: source.floor },
+    read: (from, to = head) => source.read(from, Math.min(to, head)),
+  };
+  const offsets = await shelf.list();
+  if (source.floor > 1 && !offsets.some((offset) => offset <= head && offset >= source.floor - 1)) return undefined;
+  const state = await readState(parts, upToHead);
+  const { settings, engine } = parts;
+  const today = currentSchema({ ...settings, definitions: engine.definitions });
+  const ignored = { changeUnknown: () => undefined, advanceStream: () => undefined };
+  const history: AnyBatch[] = [];
+  const options = logReadOptions(settings, upToHead, today, ignored);
+  for await (const batch of readBatches(options, Math.max(floor, source.floor))) history.push(batch);
+  return { state, history };
+}
+
+/** Updates the hash of all rows by the changes of a batch. */
+function hashChanges(rows: StateHash, { changes }: AnyBatch): void {
+  for (const { table, before, after } of changes) {
+    if (before !== undefined) rows.remove(tableLabel(table), before);
+    if (after !== undefined) rows.add(tableLabel(table), after);
+  }
+}

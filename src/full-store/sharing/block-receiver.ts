@@ -1,0 +1,287 @@
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { renewedError } from '../../log/blocks/block-chain.js';
+import type { BlockLog } from '../../log/blocks/block-log.js';
+import type { BlockReader } from '../../log/blocks/block-reader.js';
+import { continues, isMarker, LogMoved, type Block } from '../../log/blocks/block.js';
+import type { Entry } from '../../log/byte-log.js';
+import { onAbort } from '../../platform/abort.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { ignoreRejection } from '../../platform/promises.js';
+import { settlesWithin } from '../../platform/settles-within.js';
+import type { CommitQueue } from '../../txn/commit/commit-queue.js';
+import { MemoryCommitter } from '../../txn/commit/committer.js';
+import { FOREIGN_ERASURE } from '../../features/erasure/erasure-plan.js';
+import { entryDecoder } from '../../features/encoding/stored-batches.js';
+import { logReadOptions } from '../recovery/recover-store.js';
+import { replaceHistory, replaceState } from '../restore.js';
+import { BatchApplier } from '../replication/batch-applier.js';
+import { readHistory, readState } from '../replication/read-state.js';
+import type { StoreParts } from '../full-parts.js';
+import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
+import type { WriterElection } from './writer-election.js';
+
+/** The wait before a log is followed again that the database has refused to read, in ms. */
+const RETRY_MS = 100;
+
+/** Blocks that are applied in one step with a state that was read again after an erasure. */
+const BLOCKS_AHEAD = 1000;
+
+/** True for errors about entries and snapshots that were removed or replaced, perhaps while they were read. */
+export function isOutdatedRead(error: unknown): boolean {
+  return error instanceof MemoirError && ['OffsetCompacted', 'OffsetInvalid', 'LineageChanged'].includes(error.code);
+}
+
+export interface BlockReceiverParts {
+  readonly parts: StoreParts;
+  readonly queue: CommitQueue;
+  readonly log: BlockLog;
+  readonly election: WriterElection;
+  readonly schedule: SnapshotSchedule;
+}
+
+/** Applies the blocks of other processes to a store, and reads the log again if it cannot be continued. */
+export class BlockReceiver {
+  readonly #parts: BlockReceiverParts;
+  readonly #hasCalls: () => boolean;
+  readonly #applier: BatchApplier;
+  readonly #ends = new AbortController();
+  /** Called when blocks have been accepted, and when batches have been appended or applied. */
+  #waiting = new Set<() => void>();
+  /** Decodes the blocks of other processes, as long as the number of tables is the same. */
+  #decoder: { readonly tables: number; readonly decode: (entry: Entry) => AnyBatch } | undefined;
+  /** How often the log was read again. */
+  reloads = 0;
+  /** Resolves when the state may be replaced. Called while no append is in progress. */
+  beforeReload = (): Promise<void> => Promise.resolve();
+
+  /** @param hasCalls whether this process has transactions that have not ended */
+  constructor(receiver: BlockReceiverParts, hasCalls: () => boolean) {
+    const { log, feed, retention, engine, allMetadata, transactions } = receiver.parts;
+    const committer = new MemoryCommitter(log, feed, retention);
+    this.#parts = receiver;
+    this.#hasCalls = hasCalls;
+    this.#applier = new BatchApplier({ engine, committer, allMetadata, transactions });
+  }
+
+  stop(): void {
+    this.#ends.abort();
+    this.advanced();
+  }
+
+  /** Resolves when the blocks that have stopped the queue are applied. */
+  async whenResumed(): Promise<void> {
+    while (this.#parts.queue.isSuspended && !this.#isOver()) await this.nextAdvance();
+  }
+
+  /** Resolves when an erasure that a read has met in the log is applied. */
+  async whenErased(): Promise<void> {
+    while (this.#parts.log.isBehindErasure && !this.#isOver()) await this.nextAdvance();
+  }
+
+  /** Runs until the store is closed or the log cannot be read any more, which is reported. */
+  async run(): Promise<void> {
+    let isOutdated = false;
+    while (!this.#isOver()) {
+      const ending = new AbortController();
+      const stopListening = onAbort(this.#ends.signal, () => ending.abort());
+      try {
+        if (isOutdated) await this.#reload();
+        isOutdated = false;
+        // Ends only when this store or its connection is closed.
+        return await this.#receiveAll(ending.signal);
+      } catch (error) {
+        const code = error instanceof MemoirError ? error.code : '';
+        if (this.#isOver() || code === 'StoreClosed') return;
+        if (isOutdatedRead(error)) isOutdated = true;
+        else if (code !== 'LogRefused') this.#fail(error);
+        else {
+          this.#parts.log.report(error);
+          await platform.wait(RETRY_MS, this.#ends.signal);
+        }
+      } finally {
+        stopListening();
+        ending.abort();
+        // Until the state is up to date, the log refuses appends, and transactions run again.
+        this.#parts.queue.resume();
+        this.advanced();
+      }
+    }
+  }
+
+  /** Ends the store, because the log cannot be read any more. */
+  #fail(error: unknown): void {
+    if (this.#isOver()) return;
+    const { parts, queue, election } = this.#parts;
+    this.stop();
+    // Without heartbeats, another process takes over.
+    void election.close();
+    queue.takeBack(() => new MemoirError('LogRefused', 'the log cannot be read any more', { cause: error }));
+    parts.settings.onError(error);
+    parts.streams.close();
+  }
+
+  async #receiveAll(signal: AbortSignal): Promise<void> {
+    const { log, queue } = this.#parts;
+    const blocks = log.blocks(signal);
+    for (let next = blocks.next(); ;) {
+      const { done, value: block } = await next;
+      if (done === true) return;
+      next = blocks.next();
+      // It is awaited later, unless receiving this block fails.
+      ignoreRejection(next);
+      try {
+        await this.#receive(block);
+      } finally {
+        // While further blocks are waiting, an append would be refused.
+        const mayAppend = this.#hasCalls() && block.endsTurn !== true;
+        if (queue.isSuspended && !(mayAppend && (await settlesWithin(1, next)))) queue.resume();
+        this.advanced();
+      }
+    }
+  }
+
+  /** A method, so that the compiler does not assume that it is unchanged after an await. */
+  #isOver(): boolean {
+    return this.#ends.signal.aborted;
+  }
+
+  async #receive(block: Block): Promise<void> {
+    const { log, queue, election } = this.#parts;
+    const newest = log.newest!;
+    if (block.index <= newest.index) return;
+    log.checkNext(block);
+    if (block.process === log.process && block.epoch === newest.epoch) {
+      // Own batches are applied when their append resolves.
+      if (block.bodies.length > 0 || block.generation !== newest.generation) return;
+      log.accept(block);
+      return election.update();
+    }
+    // Before a later marker, the answer to an own append is missing.
+    if (isMarker(block, newest) && block.index === newest.index + 1) return log.accept(block);
+    await queue.suspend();
+    const { index } = log.newest!;
+    if (block.index <= index) return;
+    log.checkNext(block);
+    if (!continues(block, log.newest!) || block.index > index + 1)
+      throw new MemoirError('LineageChanged', 'another process has restored the log, or renewed its lineage');
+    log.checkNotErased(block);
+    this.#apply(block, await log.entries(block));
+  }
+
+  /** Applies the block after the newest one, while the queue is suspended. */
+  #apply(block: Block, entries: readonly Entry[]): void {
+    const { log, queue, election, schedule, parts } = this.#parts;
+    const batches = this.#decode(entries);
+    parts.feed.after(() => {
+      queue.takeBack(() => new LogMoved(block.index));
+      for (const [i, batch] of batches.entries()) {
+        this.#applier.apply(batch);
+        parts.log.keepBytes(block.bodies[i]!, block.schema!);
+        parts.gaps.addBatch(batch);
+      }
+    });
+    parts.retention.trim();
+    log.accept(block);
+    schedule.count(
+      batches.length,
+      block.bodies.reduce((sum, { length }) => sum + length, 0),
+    );
+    // The process whose block makes a snapshot due saves it.
+    if (schedule.isDue) schedule.startOver();
+    election.update();
+  }
+
+  #decode(entries: readonly Entry[]): readonly AnyBatch[] {
+    const { metadata, engine } = this.#parts.parts;
+    const tables = engine.tables.size;
+    // A table was added.
+    if (this.#decoder?.tables !== tables) this.#decoder = { tables, decode: this.#createDecoder() };
+    const { decode } = this.#decoder;
+    return entries.map((entry) => {
+      const batch = decode(entry);
+      if (metadata.lastPartial === batch.offset) metadata.partial.add(batch.offset);
+      return batch;
+    });
+  }
+
+  #createDecoder(): (entry: Entry) => AnyBatch {
+    const { log, parts } = this.#parts;
+    const { settings, engine, metadata, gaps } = parts;
+    const today = currentSchema({ ...settings, definitions: engine.definitions });
+    const onSchema = (written: StoreSchema, from: number): void => gaps.addSchema(written, today, from);
+    return entryDecoder({ ...logReadOptions(settings, log, today, metadata), onSchema });
+  }
+
+  /** Reads the log again and replaces the state: it was restored, has lost its end, or has dropped unread batches. */
+  async #reload(): Promise<void> {
+    const { log, queue, parts, election } = this.#parts;
+    await queue.suspend();
+    await this.beforeReload();
+    // `log` moves together with the state: an append after unread blocks would damage the log.
+    const latest = await log.latest();
+    if (await this.#reloadErased(latest)) return;
+    const state = await readState(parts, latest);
+    const [before, newest] = [log.newest!, latest.newest!];
+    const isErased = latest.erasure !== log.erasure;
+    log.moveTo(newest);
+    queue.takeBack(() => new LogMoved(newest.index));
+    const end = isErased ? parts.erasures.begin(FOREIGN_ERASURE) : undefined;
+    replaceState(parts, state, log.lineage, !continues(newest, before));
+    end?.(true);
+    this.reloads++;
+    queue.resume();
+    this.advanced();
+    if (newest.epoch === before.epoch) election.update();
+    else {
+      election.prepareAgain();
+      parts.settings.onError(renewedError(before.head, newest));
+    }
+    await log.findFloor();
+  }
+
+  /**
+   * Replaces the state and the history by the same ones without what another process has erased, so that streams go on.
+   * The log does not say which values those were. Returns false if the log has changed in other ways, too.
+   */
+  async #reloadErased(latest: BlockReader): Promise<boolean> {
+    const { log, queue, parts } = this.#parts;
+    if (log.isOutdated || latest.erasure === log.erasure || !continues(latest.newest!, log.newest!)) return false;
+    const same = await readHistory(parts, latest);
+    if (same === undefined) return false;
+    // Projections lack some rows until the batch of the erasure, so readers should not get a turn before it.
+    const next: (readonly [Block, readonly Entry[]])[] = [];
+    for await (const block of latest.readBlocks(log.newest!.index + 1))
+      if (next.push([block, await latest.entries(block)]) === BLOCKS_AHEAD) break;
+    queue.takeBack(() => new LogMoved(latest.newest!.index));
+    replaceHistory(parts, same.state, same.history);
+    log.erasure = latest.erasure;
+    this.reloads++;
+    for (const [block, entries] of next) if (block.index > log.newest!.index) this.#apply(block, entries);
+    queue.resume();
+    this.advanced();
+    return true;
+  }
+
+  /** Resolves when a block is applied, or when the log was read again: it may then end before that index. */
+  async waitFor(index: number, reloads = this.reloads): Promise<void> {
+    const { log, parts } = this.#parts;
+    const isBehind = (): boolean => log.isOutdated || log.newest!.index < index || parts.log.head < log.head;
+    while (this.reloads === reloads && isBehind()) {
+      parts.streams.checkOpen();
+      await this.nextAdvance();
+    }
+  }
+
+  async nextAdvance(): Promise<void> {
+    await new Promise<void>((resolve) => this.#waiting.add(resolve));
+  }
+
+  advanced(): void {
+    const waiting = this.#waiting;
+    this.#waiting = new Set();
+    for (const resolve of waiting) resolve();
+  }
+}

@@ -1,0 +1,64 @@
+import type { BlockLog } from '../../log/blocks/block-log.js';
+import { LogMoved } from '../../log/blocks/block.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { ErasureLog } from '../../features/erasure/erasure-log.js';
+import { isOutdatedRead, type BlockReceiver } from './block-receiver.js';
+
+/** Attempts to erase while other processes erase, restore or compact the log. */
+const ATTEMPTS = 20;
+
+export interface SharedErasureParts {
+  readonly blocks: BlockLog;
+  readonly receiver: BlockReceiver;
+  /** Runs a step that commits again until no other process was first. */
+  readonly repeat: <A>(step: () => Promise<A>) => Promise<A>;
+  readonly sync: () => Promise<void>;
+}
+
+/**
+ * Adapts one erasure to a log that other processes write to. After their transactions, only its last step runs again.
+ * If they have changed the past, it begins again.
+ */
+export function sharedErasureLog(log: ErasureLog, parts: SharedErasureParts): ErasureLog {
+  const { blocks, receiver, repeat, sync } = parts;
+  let reloads = 0;
+  const attempts = async <A>(work: () => Promise<A>): Promise<A> => {
+    for (let left = ATTEMPTS; ; left--) {
+      // It must find a row that another process has just written.
+      await sync();
+      ({ reloads } = receiver);
+      const { erasure } = blocks;
+      const working = work();
+      // Once it is committed, it changes the history in memory step by step, which must not be replaced meanwhile.
+      const isCommitted = (): boolean => receiver.reloads === reloads && blocks.erasure > erasure;
+      receiver.beforeReload = async () => void (isCommitted() && (await Promise.allSettled([working])));
+      try {
+        return await working;
+      } catch (error) {
+        if (!canBeginAgain(error, receiver.reloads !== reloads)) throw error;
+        if (left > 1) continue;
+        const message =
+          'other processes have changed the past of the log during each attempt to erase: try again later';
+        throw new MemoirError('Conflict', message, { cause: error });
+      }
+    }
+  };
+  return {
+    ...log,
+    alone: (work) => log.alone(() => attempts(work)),
+    repeat: (step) =>
+      repeat(() => {
+        if (receiver.reloads !== reloads) throw new MemoirError('LineageChanged', 'the log was read again');
+        return step();
+      }),
+  };
+}
+
+/** @param isReloaded whether the state was replaced during the attempt, which can make any of its steps fail */
+function canBeginAgain(error: unknown, isReloaded: boolean): boolean {
+  if (error instanceof LogMoved || isOutdatedRead(error)) return true;
+  if (!(error instanceof MemoirError)) return isReloaded;
+  // The commit reads the newest blocks, and is refused if that fails.
+  if (error.code === 'LogRefused') return canBeginAgain(error.cause, false);
+  return isReloaded && error.code !== 'OutcomeUnknown';
+}

@@ -1,0 +1,53 @@
+import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import type { Batch } from '../../log/batch.js';
+import type { ReadSnapshotOptions, VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { StoreOptions } from './options.js';
+import type { ReadableStore } from './readable-store.js';
+
+/** Options of `openReplica`. The tables, events and projections must be those of the store that it follows. */
+export interface ReplicaOptions<S extends Tables, E extends Events = NoEvents> extends Omit<
+  StoreOptions<S, E>,
+  'checkPurity' | 'upgrades' | 'expiry' | 'clockJumpMax'
+> {
+  /** The lineage of the log that it follows. Default: that of the snapshot, or of the first source that it follows. */
+  readonly lineage?: string;
+}
+
+/** A source of batches for a replica: a store in this process, or a client that reads one over a network. */
+export interface ReplicaSource<S extends Tables, E extends Events = NoEvents> {
+  /** The lineage of the log. */
+  readonly lineage: string;
+  /** Returns the batches from an offset on, in order and without gaps, then new ones as they are committed. */
+  follow(options: { readonly from: number }): AsyncIterable<Batch<S, E>>;
+}
+
+/** A read-only copy of a store, and the methods that apply the original's batches to it. */
+export interface Replica<S extends Tables, E extends Events = NoEvents> extends Disposable {
+  /** The read-only store with the replicated state. */
+  readonly store: ReadableStore<S, E>;
+  /**
+   * Applies the batch after the head. When this returns, it is readable, and subscribers have received it.
+   * @throws `Conflict` if the batch does not follow the head; `Damaged`, `DefinitionInvalid`, `RowInvalid`,
+   *   `EventInvalid` and similar errors if it does not fit the definitions. Nothing has changed then.
+   */
+  apply(batch: Batch<S, E>): void;
+  /**
+   * Applies the batches of a source after the head. Resolves when the source ends, the signal aborts, or `close` is
+   * called.
+   * @throws (rejects) `LineageChanged` if the source is of another log, and any error of `apply` or the source
+   */
+  follow(
+    source: ReplicaSource<S, E> | Pick<ReadableStore<S, E>, 'lineage' | 'follow'>,
+    options?: { readonly signal?: AbortSignal },
+  ): Promise<void>;
+  /**
+   * Replaces the state by a snapshot, for example when the source no longer has the next batch. The snapshot is
+   * verified first; if it is invalid, nothing changes. The replica takes over its lineage. Streams with markers get
+   * `reset`.
+   * @throws (rejects) `Damaged`, `FormatUnknown`, `SchemaIncompatible`
+   */
+  restore(snapshot: Uint8Array | VerifiedSnapshot, options?: ReadSnapshotOptions): Promise<void>;
+  /** Stops following, and ends streams and live queries. The last state remains readable. */
+  close(): void;
+}

@@ -1,0 +1,68 @@
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import type { CommitQueue } from '../../txn/commit/commit-queue.js';
+import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { ErasureLog } from '../../features/erasure/erasure-log.js';
+import type { StoreParts } from '../full-parts.js';
+import type { DurableWriter } from './durable-writer.js';
+import type { StoreWriter } from '../../store/store-writer.js';
+
+/** Commits to a log outside the process, which has the batch when `transact` returns. */
+export class SyncWriter implements StoreWriter {
+  readonly #parts: StoreParts;
+  readonly #queue: CommitQueue;
+  /** Does all that may take several turns of the event loop. */
+  readonly #writer: DurableWriter;
+  readonly commit: StoreWriter['commit'];
+  readonly readOlder: StoreWriter['readOlder'];
+  readonly restore: StoreWriter['restore'];
+  readonly saveSnapshot: DurableWriter['saveSnapshot'];
+  readonly close: DurableWriter['close'];
+
+  constructor(parts: StoreParts, queue: CommitQueue, writer: DurableWriter) {
+    this.#parts = parts;
+    this.#queue = queue;
+    this.#writer = writer;
+    this.commit = writer.commit.bind(writer);
+    this.readOlder = writer.readOlder.bind(writer);
+    this.restore = writer.restore.bind(writer);
+    this.saveSnapshot = writer.saveSnapshot.bind(writer);
+    this.close = writer.close.bind(writer);
+  }
+
+  get erasureLog(): ErasureLog | undefined {
+    return this.#writer.erasureLog;
+  }
+
+  checkWritable(): void {
+    this.#writer.checkWritable();
+  }
+
+  transact(body: AnyBody, options: AnyTransactOptions): unknown {
+    const { transactions, writes } = this.#parts;
+    // A fold must not read the clock, not even by a transaction that is refused because it is in one.
+    const start = transactions.isRunning ? undefined : platform.elapsed();
+    try {
+      this.checkWritable();
+      if (this.#queue.isBusy) throw busyError();
+      // The snapshot cannot be completed before the program returns to the event loop.
+      if (this.#parts.retention.isFull) this.#writer.postponeSnapshot();
+      const result = transactions.run(body, options);
+      if (start !== undefined) writes.durations.record(platform.elapsed() - start);
+      return result;
+    } catch (error) {
+      writes.countError(error);
+      throw error;
+    }
+  }
+
+  /** Asynchronous transactions can wait for the log. */
+  transactOnce(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
+    return this.#writer.transactOnce(body, options);
+  }
+}
+
+function busyError(): MemoirError {
+  const message = 'the log is being replaced by `restore` or `erase`, so nothing was committed: await that call first';
+  return new MemoirError('Aborted', message);
+}

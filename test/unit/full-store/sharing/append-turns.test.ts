@@ -1,0 +1,75 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+
+import { AppendTurns } from '../../../../src/full-store/sharing/append-turns.js';
+
+const APPEND_MS = 5;
+
+const block = (process: string, endsTurn = false) => ({ process, endsTurn, bodies: [new Uint8Array(1)] });
+
+/** The turns of the process `a`, after it has met the process `b`. */
+const turnsAfterConflict = () => {
+  const log = {
+    process: 'a',
+    report: () => undefined,
+    askForTurn: () => Promise.resolve(),
+    readTurnRequest: () => Promise.resolve(undefined),
+  };
+  const turns = new AppendTurns(log);
+  turns.recordConflict();
+  return turns;
+};
+
+/** Whether it is the turn of a process after some time. */
+const isNext = async (turns: AppendTurns, ms = 0) => {
+  let isOwn = false;
+  void turns.next().then(() => (isOwn = true));
+  await vi.advanceTimersByTimeAsync(ms);
+  return isOwn;
+};
+
+describe('a process that appends in turn with another one', () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  it('appends several times, and says when its turn is over', async () => {
+    const turns = turnsAfterConflict();
+    turns.record(block('b', true));
+    const began = performance.now();
+    let appends = 0;
+    for (let endsTurn = false; !endsTurn; appends++) {
+      expect(await isNext(turns)).toBe(true);
+      endsTurn = turns.recordStart();
+      vi.advanceTimersByTime(APPEND_MS);
+      turns.record(block('a', endsTurn));
+    }
+    expect(appends).toBeGreaterThan(2);
+    expect(performance.now() - began).toBeLessThan(50);
+    expect(await isNext(turns)).toBe(false);
+    turns.record(block('b', true));
+    expect(await isNext(turns)).toBe(true);
+  });
+
+  it('goes on if the other one has nothing more to write', async () => {
+    const turns = turnsAfterConflict();
+    turns.record(block('b'));
+    expect(await isNext(turns, 2)).toBe(false);
+    expect(await isNext(turns, 50)).toBe(true);
+  });
+
+  it('runs no transactions during its last append, because the other one would be first', async () => {
+    const turns = turnsAfterConflict();
+    turns.record(block('b', true));
+    while (!turns.recordStart()) {
+      vi.advanceTimersByTime(APPEND_MS);
+      turns.record(block('a'));
+    }
+    let isReady = false;
+    void turns.ready().then(() => (isReady = true));
+    await vi.advanceTimersByTimeAsync(APPEND_MS);
+    expect(isReady).toBe(false);
+    turns.record(block('a', true));
+    turns.record(block('b', true));
+    await vi.advanceTimersByTimeAsync(0);
+    expect(isReady).toBe(true);
+  });
+});
