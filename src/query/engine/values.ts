@@ -1,0 +1,102 @@
+import { compareParts, compareStrings, isKeyPart, type KeyPart } from '../../codecs/keys/key.js';
+import { plainToJson } from '../../codecs/values/plain-json.js';
+import type { OrderTerm, Path } from '../checked-query.js';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export type Comparator<R = unknown> = (a: R, b: R) => number;
+
+const TYPES = ['missing', 'null', 'boolean', 'number', 'bigint', 'date', 'string', 'bytes', 'object'];
+
+/** The type of a value, by the names that shapes use. */
+export function typeOf(value: unknown): string {
+  if (typeof value !== 'object') return value === undefined ? 'missing' : typeof value;
+  return value === null ? 'null' : value instanceof Date ? 'date' : value instanceof Uint8Array ? 'bytes' : 'object';
+}
+
+/** The order of keys, extended to all values: a missing value comes first, NaN after Infinity, and bytes last. */
+export function compareValues(a: unknown, b: unknown): number {
+  if (a === b) return 0;
+  if (typeof a === 'number' && typeof b === 'number') return a < b ? -1 : a > b ? 1 : +isNaN(a) - +isNaN(b);
+  if (typeof a === 'string' && typeof b === 'string') return compareStrings(a, b);
+  const type = typeOf(a);
+  if (type !== typeOf(b)) return TYPES.indexOf(type) - TYPES.indexOf(typeOf(b));
+  if (type === 'bytes') return compareBytes(a as Uint8Array, b as Uint8Array);
+  return type === 'object' ? compareStrings(plainToJson(a), plainToJson(b)) : compareParts(a as KeyPart, b as KeyPart);
+}
+
+function compareBytes(a: Uint8Array, b: Uint8Array): number {
+  const at = a.findIndex((byte, i) => byte !== b[i]);
+  return at < 0 || at >= b.length ? a.length - b.length : a[at]! - b[at]!;
+}
+
+/** A key for a Map or a Set that is the same for equal values. No stored string begins with a lone surrogate. */
+export function idOf(value: unknown): unknown {
+  return typeof value === 'object' && value !== null ? `\ud800${plainToJson(value)}` : value;
+}
+
+/** The same for tuples of one length. */
+export function idOfAll(values: readonly unknown[]): unknown {
+  return values.length === 1 ? idOf(values[0]) : plainToJson(values.map((value) => (value === 0 ? 0 : value)));
+}
+
+/** Compiles a path. Inherited properties, and those of arrays, Dates and bytes, are missing. */
+export function compilePath(path: Path): (row: unknown) => unknown {
+  const [first = ''] = path;
+  if (path.length === 1 && !(first in Object.prototype) && first !== 'length')
+    return (row) => (row as Fields | null | undefined)?.[first];
+  return (row) => path.reduce(fieldOf, row);
+}
+
+function fieldOf(value: unknown, name: string): unknown {
+  const hasIt = typeOf(value) === 'object' && !Array.isArray(value) && Object.hasOwn(value as object, name);
+  return hasIt ? (value as Fields)[name] : undefined;
+}
+
+/** Compiles the fields that a row is joined by. The key is undefined if it can match no row. */
+export function compileKey(fields: readonly string[]): (row: unknown) => KeyPart[] | undefined {
+  const readers = fields.map((field) => compilePath([field]));
+  return (row) => {
+    const key = readers.map((read) => read(row));
+    return key.every(isJoinable) ? key : undefined;
+  };
+}
+
+function isJoinable(value: unknown): value is KeyPart {
+  return value !== null && isKeyPart(value);
+}
+
+/** Compiles an order to a comparator of rows. */
+export function compileOrder(order: readonly OrderTerm[]): Comparator {
+  const readers = order.map(({ path }) => compilePath(path));
+  return (a, b) => {
+    for (let i = 0; i < readers.length; i++) {
+      const result = compareValues(readers[i]!(a), readers[i]!(b));
+      if (result !== 0) return order[i]!.descending ? -result : result;
+    }
+    return 0;
+  };
+}
+
+/** Compiles an order to a test of whether a row comes after the given values of its terms. */
+export function compileAfter(order: readonly OrderTerm[]): (row: unknown, after: readonly unknown[]) => boolean {
+  const readers = order.map(({ path }) => compilePath(path));
+  return (row, after) => {
+    for (let i = 0; i < readers.length; i++) {
+      const result = compareValues(readers[i]!(row), after[i]);
+      if (result !== 0) return result < 0 === order[i]!.descending;
+    }
+    return false;
+  };
+}
+
+/** The first rows in an order. With a small limit, most rows are compared once, with the last one that is kept. */
+export function firstRows<R>(rows: readonly R[], compare: Comparator<R>, limit: number): R[] {
+  let kept: R[] = [];
+  let last: R | undefined;
+  for (const row of rows) {
+    if (last !== undefined && compare(row, last) >= 0) continue;
+    if (kept.push(row) > 2 * limit + 64) last = (kept = kept.sort(compare).slice(0, limit)).at(-1);
+  }
+  return kept.sort(compare).slice(0, limit);
+}

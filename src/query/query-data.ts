@@ -1,0 +1,33 @@
+/** A value in the data form of a query. What JSON lacks is an object with one property, as in memoir's JSON codec. */
+export type ValueData =
+  | string
+  | number
+  | boolean
+  | null
+  | { readonly $date: number }
+  | { readonly $bigint: string }
+  | { readonly $bytes: string }
+  | { readonly $number: string }
+  | { readonly $param: string };
+
+/** A condition, or a part of one, in the data form of a query. */
+export type ConditionData = ValueData | readonly ConditionData[] | { readonly [name: string]: ConditionData };
+
+/** The options of a query or of its related rows, in the data form. */
+export interface SelectionData {
+  readonly where?: ConditionData;
+  readonly select?: readonly string[];
+  readonly with?: Readonly<Record<string, true | SelectionData>>;
+  readonly groupBy?: readonly string[] | Readonly<Record<string, string>>;
+  readonly measures?: Readonly<Record<string, 'count' | Readonly<Record<string, string>>>>;
+  readonly having?: ConditionData;
+  /** One field in each item, because JSON does not promise to keep the order of properties. */
+  readonly orderBy?: readonly Readonly<Record<string, 'asc' | 'desc'>>[];
+  readonly after?: ValueData;
+  readonly limit?: ValueData;
+}
+
+/** A query as plain data that survives JSON unchanged. */
+export interface QueryData extends SelectionData {
+  readonly from: string;
+}
