@@ -62,11 +62,11 @@ export type {
   SnapshotStore,
   WrittenSchema,
 } from './log/byte-log.js';
-export type { Consumption } from './log/streams/consumer.js';
+export type { Consumption } from './features/consumers/consumer.js';
 export type { Marker } from './log/streams/cursor.js';
-export type { EventStream, StreamEvent, StreamRange } from './log/streams/event-stream.js';
+export type { EventStream, StreamEvent, StreamRange } from './features/events/event-stream.js';
 export type { Keep } from './log/retention-options.js';
-export type { Block, Gap, Policy } from './log/streams/backpressure.js';
+export type { Block, Gap, Policy } from './features/consumers/backpressure.js';
 export type { Position } from './log/position.js';
 export type { Abort } from './platform/abort.js';
 export type { DurationStats } from './platform/duration-histogram.js';

@@ -1,3 +1,4 @@
+import { streamIndexOf } from '../features/events/stream-index.js';
 import { assert } from '../platform/assert.js';
 import { equalPlain } from '../codecs/values/equality.js';
 import type { TableState } from '../projections/tables/table-state.js';
@@ -42,7 +43,10 @@ function checkReplay({ engine, log, metadata, retention }: StoreParts): void {
   }
   replayed.endTransaction();
   for (const [name, head] of replayedState.streams) {
-    assert(log.streams.atOrBefore(name, head)?.position === head, `the index of streams has the last event of ${name}`);
+    assert(
+      streamIndexOf(log).atOrBefore(name, head)?.position === head,
+      `the index of streams has the last event of ${name}`,
+    );
     // The head can be later: events whose type was dropped count as well.
     assert((metadata.streams.get(name) ?? 0) >= head, `the head of the stream ${name} is not before its last event`);
   }

@@ -1,4 +1,4 @@
-import type { NamedConsumers } from '../features/named-consumers/named-consumers.js';
+import type { NamedConsumers } from '../features/consumers/named-consumers.js';
 import { DurableStore, type DurableStoreParts } from './durable-store.js';
 import { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import { followStore } from './projected/follow-store.js';

@@ -1,10 +1,10 @@
+import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import { MemoirError } from '../platform/errors.js';
 import type { ConsumerPosition } from '../log/byte-log.js';
-import type { AnyHandler } from '../log/streams/consumer.js';
-import type { AnyConsumeOptions } from '../log/streams/streams.js';
+import type { AnyHandler } from '../features/consumers/consumer.js';
 import type { Position } from '../log/position.js';
 import type { AnyUndoOptions } from '../features/undo/undo-transaction.js';
-import type { NamedConsumers, NamedFollowOptions } from '../features/named-consumers/named-consumers.js';
+import type { NamedConsumers, NamedFollowOptions } from '../features/consumers/named-consumers.js';
 import { firstInLog } from '../features/past-states/first-in-log.js';
 import type { Condition } from '../features/past-states/first-where.js';
 import { WritableStore, type WritableStoreParts } from './writable-store.js';
@@ -79,6 +79,6 @@ export class DurableStore extends WritableStore {
 
   /** Asynchronous transactions can wait for a slow consumer. */
   override consume(handler: AnyHandler, options: AnyConsumeOptions): unknown {
-    return this.#parts.parts.streams.consume(handler, options, this.#parts.isSync !== true);
+    return this.#parts.parts.consumers.consume(handler, options, this.#parts.isSync !== true);
   }
 }

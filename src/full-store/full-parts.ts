@@ -1,10 +1,11 @@
 import type { ByteCodec } from '../codecs/schema/byte-codec.js';
 import { byName, currentSchema, type CurrentSchema } from '../codecs/evolution/current-schema.js';
+import { Consumers } from '../features/consumers/consumers.js';
+import type { EncodedLog } from '../features/encoding/encoded-log.js';
 import { batchFormat, type BatchFormat } from '../log/format/batch-schema.js';
 import { Feed } from '../log/memory/feed.js';
-import type { MemoryLog } from '../log/memory/memory-log.js';
 import { BackgroundEncoder } from '../features/encoding/background-encoder.js';
-import type { SegmentCodec } from '../log/memory/encoded-segment.js';
+import type { SegmentCodec } from '../features/encoding/encoded-segment.js';
 import { RetainedLog } from '../log/retained-log.js';
 import { Streams } from '../log/streams/streams.js';
 import { Subscribers } from '../log/streams/subscribers.js';
@@ -42,7 +43,7 @@ import { TransactionRunner, type TransactionRunnerParts } from '../txn/transacti
 export interface StorePartsInit {
   readonly settings: StoreSettings;
   readonly engine: Engine;
-  readonly log: MemoryLog;
+  readonly log: EncodedLog;
   /** Metadata of the batches that readers can see. */
   readonly metadata: StoreMetadata;
   /** For a durable log: metadata that includes the pending batches. Default: `metadata`. */
@@ -58,7 +59,7 @@ export interface StoreParts {
   readonly settings: StoreSettings;
   readonly engine: Engine;
   /** The batches in memory. */
-  readonly log: MemoryLog;
+  readonly log: EncodedLog;
   /** Those and the older ones of a log outside the process. */
   readonly retained: RetainedLog;
   readonly feed: Feed;
@@ -68,6 +69,7 @@ export interface StoreParts {
   readonly views: ViewFactory;
   readonly liveQueries: LiveQueries;
   readonly streams: Streams;
+  readonly consumers: Consumers;
   readonly metadata: StoreMetadata;
   /** `metadata` and, for a durable log, the metadata that includes pending batches. */
   readonly allMetadata: readonly StoreMetadata[];
@@ -138,6 +140,7 @@ export function createStoreParts(init: StorePartsInit): StoreParts {
   return {
     ...{ settings, engine, log, feed, retention, subscribers, reconstruction, views, liveQueries, streams },
     ...{ metadata, transactions, transactionParts, committer, projector, outbox, gaps, schema, snapshotLayout },
+    consumers: new Consumers({ streams, feed, subscribers, onError }),
     retained,
     incomplete,
     erasures,

@@ -1,8 +1,8 @@
 import { currentSchema } from '../codecs/evolution/current-schema.js';
-import { MemoryLog } from '../log/memory/memory-log.js';
 import { Engine } from '../projections/tables/engine.js';
 import { LoadedState, type LoadOptions } from '../features/snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
+import { createLog } from './create-log.js';
 import type { StoreSettings } from './full-settings.js';
 import { createStoreParts, type StoreParts } from './full-parts.js';
 import { StateHashHistory } from '../txn/metadata/state-hash-history.js';
@@ -18,7 +18,7 @@ export function createMemoryParts(settings: StoreSettings, lineage = settings.li
     snapshot === undefined
       ? undefined
       : loadSnapshot(snapshot, engine, { today: currentSchema(settings), development, stateHash });
-  const log = new MemoryLog(lineage, { head: snapshot?.offset ?? 0, lastAt: loaded?.at ?? -Infinity });
+  const log = createLog(lineage, { head: snapshot?.offset ?? 0, lastAt: loaded?.at ?? -Infinity });
   const metadata = new StoreMetadata(idWindow, stateHash ? new StateHashHistory() : undefined);
   if (loaded !== undefined) {
     adoptProjections(loaded, settings, { written: snapshot!.schema, today: currentSchema(settings) });

@@ -8,7 +8,7 @@ import { retentionOf } from './archive/retention-limit.js';
 import { DurableWriter } from './writers/durable-writer.js';
 import { SnapshotSchedule } from './writers/snapshot-schedule.js';
 import { SyncWriter } from './writers/sync-writer.js';
-import { NamedConsumers } from '../features/named-consumers/named-consumers.js';
+import { NamedConsumers } from '../features/consumers/named-consumers.js';
 import { checkPlan, openLog, settingsWith } from './open-log.js';
 import { readOnlyStore, durableStore } from './compose-store.js';
 import type { Projection, TablesOf } from '../features/projections/definition/projection-types.js';

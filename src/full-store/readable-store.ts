@@ -1,13 +1,14 @@
 import { map } from 'rxjs';
 
+import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import type { Abort } from '../platform/abort.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import type { AnyBatch } from '../log/batch.js';
 import { handOutBatch } from '../log/hand-out.js';
-import type { AnyHandler } from '../log/streams/consumer.js';
-import { LoggedStream } from '../log/streams/event-stream.js';
+import type { AnyHandler } from '../features/consumers/consumer.js';
+import { LoggedStream } from '../features/events/event-stream.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../log/position.js';
-import type { AnyConsumeOptions, AnyStreamOptions } from '../log/streams/streams.js';
+import type { AnyStreamOptions } from '../log/streams/streams.js';
 import { SYNC, type Pacer } from '../platform/pacer.js';
 import { runStepsNow, type Steps } from '../platform/steps.js';
 import type { LiveOptions } from '../projections/queries/live/live-queries.js';
@@ -214,7 +215,7 @@ export class ReadableStore {
   }
 
   consume(handler: AnyHandler, options: AnyConsumeOptions): unknown {
-    return this.#parts.streams.consume(handler, options, false);
+    return this.#parts.consumers.consume(handler, options, false);
   }
 
   stream(name: unknown): unknown {

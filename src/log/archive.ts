@@ -3,7 +3,6 @@ import type { Pacer } from '../platform/pacer.js';
 import type { Steps } from '../platform/steps.js';
 import type { AnyBatch } from './batch.js';
 import type { DiskSpace } from './indexed-log.js';
-import type { EventLocation } from './memory/stream-index.js';
 
 /** Reads batches in any order. It reads ahead while they are consecutive, forwards or backwards. */
 export interface BatchReader {
@@ -23,6 +22,16 @@ export interface BatchToUndo {
   readonly batch: AnyBatch;
   /** True if it also changed tables that they lack. */
   readonly isPartial: boolean;
+}
+
+/** The location of an event in the log. */
+export interface EventLocation {
+  /** Its position in its stream. */
+  readonly position: number;
+  /** The offset of its batch. */
+  readonly offset: number;
+  /** Its index among the events of the batch. */
+  readonly indexInBatch: number;
 }
 
 /** The location of an event, with its batch. */

@@ -2,7 +2,7 @@ import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { Batch, Change, ChangeKind } from '../log/batch.js';
 import type { Marker } from '../log/streams/cursor.js';
-import type { AnyCoalesced, Gap } from '../log/streams/backpressure.js';
+import type { AnyCoalesced, Gap } from '../features/consumers/backpressure.js';
 import type { Position } from '../log/position.js';
 
 /** Selects the batches of a stream, and what they contain. */

@@ -4,7 +4,7 @@ import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import type { AnyEvent, Meta } from '../../log/batch.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
-import { LoggedStream } from '../../log/streams/event-stream.js';
+import { LoggedStream } from '../events/event-stream.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
 import { ReadSet } from '../../projections/queries/read-set.js';
 import { UntypedTableReader } from '../../projections/queries/table-reader.js';

@@ -2,6 +2,7 @@ import { show } from '../../platform/errors.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { StreamHeads } from '../events/emitted-events.js';
+import { streamIndexOf } from '../events/stream-index.js';
 import type { ReadConflict } from './read-conflict.js';
 
 /** The last positions of the event streams that a transaction has read or appended to. */
@@ -51,7 +52,10 @@ export class StreamReads implements StreamHeads {
 
   /** The offset of the last batch with an event of a stream; 0 if the log has none. */
   #lastOffset(stream: string, head: number): number {
-    return (this.#committer.pendingEvents.of(stream).at(-1) ?? this.#log.streams.atOrBefore(stream, head))?.offset ?? 0;
+    return (
+      (this.#committer.pendingEvents.of(stream).at(-1) ?? streamIndexOf(this.#log).atOrBefore(stream, head))?.offset ??
+      0
+    );
   }
 }
 

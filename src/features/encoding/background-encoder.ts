@@ -1,10 +1,10 @@
 import { backgroundTurn } from '../../platform/time-slices.js';
 import type { Listener } from '../../log/memory/feed.js';
-import type { MemoryLog } from '../../log/memory/memory-log.js';
-import type { SegmentCodec } from '../../log/memory/encoded-segment.js';
+import type { EncodedLog } from './encoded-log.js';
+import type { SegmentCodec } from './encoded-segment.js';
 
 export interface BackgroundEncoderParts {
-  readonly log: MemoryLog;
+  readonly log: EncodedLog;
   /** The current codec; it changes with the schema. */
   readonly codec: () => SegmentCodec;
   /** A monotonic clock, in ms. */

@@ -10,7 +10,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { BatchDecoder, type UnknownDataSink } from '../../log/format/batch-coder.js';
 import type { ByteLog, Entry, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
-import { EncodedBatch } from '../../log/memory/encoded-batch.js';
+import { EncodedBatch } from './encoded-batch.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import { LoadedState } from '../snapshots/snapshot-loader.js';
 import type { Scheduler } from '../../platform/time-slices.js';

@@ -3,6 +3,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
 import { erasesOf } from '../../txn/metadata/erases.js';
 import type { StoreParts } from '../../full-store/full-parts.js';
+import { streamIndexOf } from '../events/stream-index.js';
 import type { ErasurePlan, StoreErasure } from './erasure-plan.js';
 import { Scrubber } from './scrubber.js';
 
@@ -31,7 +32,7 @@ export function* eraseFromMemory(parts: StoreParts, scrubber: Scrubber, offset: 
   };
   yield* log.erase(batch, scrubber.mayChange);
   const isGone = (name: string): boolean => scrubber.isNamedAfter(name);
-  log.streams.remove(isGone);
+  streamIndexOf(log).remove(isGone);
   for (const metadata of allMetadata) metadata.erase(batch, isGone);
   retention.eraseBefore(offset);
   reconstruction.forget();

@@ -9,7 +9,7 @@ import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limit
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import type { AnyEvent } from '../../log/batch.js';
 import { handOutEvent } from '../../log/hand-out.js';
-import { LoggedStream, streamEvent, type AnyStreamEvent } from '../../log/streams/event-stream.js';
+import { LoggedStream, streamEvent, type AnyStreamEvent } from './event-stream.js';
 import type { Erasures } from '../erasure/erasures.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { batchTooLarge, type WriteContext } from '../../txn/writes/write-context.js';

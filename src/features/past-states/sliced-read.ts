@@ -46,7 +46,7 @@ export class SlicedRead {
       } catch (error) {
         // An erasure or a restore changes the log before the store knows of it.
         if (error instanceof MemoirError && error.code !== 'WaitAborted')
-          await this.#parts.streams.stored?.whenStable?.();
+          await this.#parts.streams.stored?.whenStable();
         const isOvertaken = isCompacted(error) && retained.archive?.floor !== floor;
         if (retained.version === version && !isOvertaken) throw error;
       }

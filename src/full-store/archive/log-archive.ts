@@ -14,7 +14,6 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { readSnapshotHeader, verifyChecksum } from '../../log/format/snapshot-decoder.js';
 import type { DiskSpace, IndexableLog, IndexedLog } from '../../log/indexed-log.js';
-import type { StoredBatches, StoredCursor } from '../../log/streams/stored-batches.js';
 import { MemoirError } from '../../platform/errors.js';
 import { slicedPacer, SYNC, type Pacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
@@ -27,6 +26,7 @@ import { rowKey, streamKey, UNMIGRATED_KEY } from './index-keys.js';
 import { IndexedStream } from './indexed-stream.js';
 import { firstWithin } from './retention-limit.js';
 import { ScannedStreams } from './scanned-streams.js';
+import { storedSource, type StoredBatches, type StoredCursor } from './stored-reader.js';
 
 export type ArchivedLog = ReadableLog & IndexableLog;
 
@@ -54,7 +54,7 @@ export class LogArchive implements Archive, StoredBatches {
     this.#loadedFrom = parts.log.floor;
     this.log = log;
     this.use(log);
-    parts.streams.stored = this;
+    parts.streams.stored = storedSource({ log: parts.log, feed: parts.feed, stored: this });
   }
 
   /** Reads from a log that was opened again. */

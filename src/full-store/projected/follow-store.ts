@@ -4,7 +4,6 @@ import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { Keep } from '../../log/retention-options.js';
-import { MemoryLog } from '../../log/memory/memory-log.js';
 import { compactedError, inFutureError } from '../../log/position.js';
 import { checkSources } from '../../features/projections/definition/projection-dependencies.js';
 import { projectionOf, type ProjectionDefinition } from '../../features/projections/definition/projection.js';
@@ -21,6 +20,7 @@ import { buildAborted } from '../../features/projections/build/online-build.js';
 import { refuseOutdated } from '../../features/projections/build/projection-versions.js';
 import { DependencyRecord } from '../../features/projections/build/dependency-record.js';
 import { adoptProjections } from '../../features/projections/build/stored-projections.js';
+import { createLog } from '../create-log.js';
 import { checkKeep, limitOrDefault, type StoreSettings } from '../full-settings.js';
 import { createStoreParts, type StoreParts } from '../full-parts.js';
 import type { ProjectOptions } from '../types/readable-store.js';
@@ -87,7 +87,7 @@ async function betweenErasures(source: StoreParts, build: () => Promise<StartSta
     } catch (error) {
       // An erasure by another process changes the log, or makes the store open it again, before the store knows of it.
       if (error instanceof MemoirError && ['LineageChanged', 'StoreClosed'].includes(error.code))
-        await streams.stored?.whenStable?.();
+        await streams.stored?.whenStable();
       if (log.erasures === before || log.epoch !== epoch) throw error;
     }
   }
@@ -203,7 +203,7 @@ function createProjectionParts(
       upgrades: [],
     },
   };
-  const log = new MemoryLog(source.log.lineage, { head: start.head, lastAt: start.at });
+  const log = createLog(source.log.lineage, { head: start.head, lastAt: start.at });
   const metadata = new StoreMetadata(0, settings.stateHash ? new StateHashHistory() : undefined);
   metadata.reset({ head: start.head, ...projectionMetadata(start, source.settings) });
   let committer: Committer | undefined;

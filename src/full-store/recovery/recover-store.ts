@@ -1,9 +1,10 @@
+import type { EncodedLog } from '../../features/encoding/encoded-log.js';
 import { RetainedLog } from '../../log/retained-log.js';
 import { DEFAULT_KEEP } from '../../log/retention-options.js';
 import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
 import { LogArchive, type ArchivedLog } from '../archive/log-archive.js';
 import { addOlderGaps } from '../archive/older-gaps.js';
-import type { NamedConsumers } from '../../features/named-consumers/named-consumers.js';
+import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { currentSchema, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
@@ -12,11 +13,11 @@ import type { UnknownDataSink } from '../../log/format/batch-coder.js';
 import type { BatchFormat } from '../../log/format/batch-schema.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import type { Feed } from '../../log/memory/feed.js';
-import { MemoryLog } from '../../log/memory/memory-log.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { applyBatch, loadBatch, withReplacedRows } from '../../projections/tables/apply-batch.js';
 import type { Retention } from '../../projections/history/retention.js';
 import { platform } from '../../platform/platform.js';
+import { createLog } from '../create-log.js';
 import type { StoreSettings } from '../full-settings.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import { createStoreParts, type StoreParts } from '../full-parts.js';
@@ -41,7 +42,7 @@ export const SLICE_MS = 8;
 const BATCHES_PER_TRIM = 1024;
 
 export interface DurableCommitterInit {
-  readonly log: MemoryLog;
+  readonly log: EncodedLog;
   readonly retained: RetainedLog;
   readonly metadata: StoreMetadata;
   readonly feed: Feed;
@@ -148,7 +149,7 @@ export async function recoverStore(options: RecoverOptions): Promise<RecoveredSt
   const lastAt =
     firstKept <= snapshotHead + 1 ? undefined : await loadBatches(firstKept - 1, batches, engine, metadata, head);
   const atStart = firstKept === snapshotHead + 1 ? loaded?.at : lastAt;
-  const log = new MemoryLog(durableLog.lineage, { head: firstKept - 1, lastAt: atStart ?? -Infinity });
+  const log = createLog(durableLog.lineage, { head: firstKept - 1, lastAt: atStart ?? -Infinity });
   const retained = new RetainedLog(log);
   const parts = createStoreParts({
     ...{ settings, engine, log, retained, metadata, pending, gaps },

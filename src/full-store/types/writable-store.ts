@@ -1,8 +1,8 @@
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import type { IndexesOf, IndexSpec, RowOf, Table, Tables } from '../../codecs/definitions/table-types.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
-import type { Consumption } from '../../log/streams/consumer.js';
-import type { Block, Policy } from '../../log/streams/backpressure.js';
+import type { Consumption } from '../../features/consumers/consumer.js';
+import type { Block, Policy } from '../../features/consumers/backpressure.js';
 import type { Position } from '../../log/position.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { View } from '../../projections/queries/view-types.js';

@@ -129,13 +129,13 @@ export class DurableWriter implements StoreWriter {
 
   /** Waits for the log. A function of its own, since each call keeps all variables of an async function in memory. */
   async #settle(value: Outcome | undefined, thrown: Thrown | undefined, isMeasured: boolean, start?: number) {
-    const { streams, writes } = this.#parts;
+    const { consumers, writes } = this.#parts;
     try {
       // Promises settle in the order of the calls, so errors and empty transactions wait for earlier batches, too.
       await this.#queue.waitForPending(
         value !== undefined && value.appended === undefined && value.repeated === undefined,
       );
-      if (streams.isFull) await streams.waitForRoom();
+      if (consumers.isFull) await consumers.waitForRoom();
       if (thrown !== undefined) throw thrown.error;
     } catch (error) {
       if (isMeasured) writes.countError(error);

@@ -1,11 +1,8 @@
-import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
 import type { BatchFilter } from './change-filter.js';
 import type { Log } from '../log.js';
 import type { Feed } from '../memory/feed.js';
 import { lineageChangedError, startOffset, type Position } from '../position.js';
-import type { StoredBatches } from './stored-batches.js';
-import { StoredReader } from './stored-reader.js';
 
 /** An item between the batches of a stream with `markers: true`. */
 export interface Marker {
@@ -29,12 +26,30 @@ export interface StreamPlan {
   readonly progressEvery: number | undefined;
 }
 
+/** A log outside the process. Streams read from it the batches that memory no longer has. */
+export interface StoredSource {
+  /** The oldest batch that can be read. */
+  readonly floor: number;
+  /** @param onLoaded called when `read` has returned nothing, and can be called again */
+  open(from: number, onLoaded: () => void): StoredSourceReader;
+  /** Resolves when a restore or erasure that is under way has ended. */
+  whenStable(): Promise<void>;
+}
+
+/** Reads the batches of one stream in order, from memory where that has them. */
+export interface StoredSourceReader {
+  /** Undefined while the batch is being loaded. */
+  read(offset: number): AnyBatch | undefined;
+  /** Drops what it has read ahead. It can still be used. */
+  close(): void;
+}
+
 /** Where a stream finds its batches. */
 export interface StreamSource {
   readonly log: Log;
   readonly feed: Feed;
   /** Undefined if there are no batches but those in memory. */
-  readonly stored: StoredBatches | undefined;
+  readonly stored: StoredSource | undefined;
 }
 
 /**
@@ -46,11 +61,8 @@ export class Cursor {
   /** Called when `take` has returned nothing because it had to read the stored log, and can be called again. */
   onLoaded: (() => void) | undefined;
   readonly #log: Log;
-  readonly #source: StreamSource;
   readonly #plan: StreamPlan;
-  #reader: StoredReader | undefined;
-  /** Set if the stream begins with batches of the window that were not loaded when the store was opened. */
-  #readWindow: ((offset: number) => AnyBatch) | undefined;
+  readonly #stored: StoredSourceReader | undefined;
   #next: number;
   #skipped = 0;
   #caughtUp: boolean;
@@ -58,14 +70,12 @@ export class Cursor {
   #epoch: number;
   #discontinuities: number;
 
-  constructor(source: StreamSource, plan: StreamPlan) {
-    const { log, stored } = source;
+  constructor({ log, stored }: StreamSource, plan: StreamPlan) {
     const floor = Math.min(log.floor, stored?.floor ?? Infinity);
     this.#log = log;
-    this.#source = source;
     this.#plan = plan;
     this.#next = plan.from === undefined ? log.head + 1 : startOffset(log, plan.from, floor);
-    if (this.isBehind) this.#readWindow = stored?.windowReader?.(this.#next);
+    this.#stored = stored?.open(this.#next, () => this.onLoaded?.());
     this.#caughtUp = plan.progressEvery === undefined;
     this.#lineage = log.lineage;
     this.#epoch = log.epoch;
@@ -105,7 +115,7 @@ export class Cursor {
       if (reset !== undefined) return reset;
     }
     while (this.#next <= upTo) {
-      const whole = this.#read();
+      const whole = this.#stored === undefined ? this.#log.at(this.#next) : this.#stored.read(this.#next);
       if (whole === undefined) return undefined;
       this.#next++;
       const batch = narrow(whole);
@@ -125,30 +135,7 @@ export class Cursor {
 
   /** Drops the stored batches that it has read ahead. */
   close(): void {
-    this.#reader?.close();
-    this.#reader = undefined;
-  }
-
-  #read(): AnyBatch | undefined {
-    const { log, feed, stored } = this.#source;
-    if (this.#reader?.isOver === true) this.close();
-    const unloaded = this.#readUnloaded();
-    if (unloaded !== undefined) return unloaded;
-    if (stored === undefined || !this.isBehind) return log.at(this.#next);
-    if (feed.closed) throw closedError(this.#next);
-    this.#reader ??= new StoredReader({ log, feed, stored }, this.#next, () => this.onLoaded?.());
-    return this.#reader.take();
-  }
-
-  /** Batches of the window arrive at once, and also after the store has closed, as if they were in memory. */
-  #readUnloaded(): AnyBatch | undefined {
-    try {
-      if (this.isBehind) return this.#readWindow?.(this.#next);
-    } catch {
-      // A restore may be under way. `StoredReader` waits for its end, and reports a fault that remains.
-    }
-    this.#readWindow = undefined;
-    return undefined;
+    this.#stored?.close();
   }
 
   #handleReset(): Marker | undefined {
@@ -169,9 +156,4 @@ export class Cursor {
     this.#caughtUp = true;
     return { marker: 'reset', offset: head, lineage };
   }
-}
-
-function closedError(offset: number): MemoirError {
-  const message = `the store closed before the stream had read batch ${offset}: open it, and resume there`;
-  return new MemoirError('StoreClosed', message, { offset });
 }

@@ -5,17 +5,14 @@ import type { Abort } from '../../platform/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
 import { compileFilter, type AnyFilter, type KnownNames } from './change-filter.js';
-import type { Marker, StreamPlan, StreamSource } from './cursor.js';
-import { Consumer, type AnyHandler, type Consumption } from './consumer.js';
+import type { Marker, StoredSource, StreamPlan, StreamSource } from './cursor.js';
 import { Cursor } from './cursor.js';
 import { OffsetWaiters } from './offset-waiters.js';
-import type { StoredBatches } from './stored-batches.js';
 import { StreamIterator, type PositionTracker } from './stream-iterator.js';
 import { observeStream } from './stream-observable.js';
 import type { Feed } from '../memory/feed.js';
 import type { OnError } from './guarded-subscriber.js';
 import type { Log } from '../log.js';
-import { createPending, type PendingBatches } from './backpressure.js';
 import { offsetOf, type Position } from '../position.js';
 import type { Subscribers } from './subscribers.js';
 
@@ -49,17 +46,22 @@ export interface AnyStreamOptions extends AnyFilter {
   readonly label?: string;
 }
 
-const OPTIONS = ['from', 'tables', 'events', 'kinds', 'where', 'markers', 'progressEvery', 'hold', 'label'];
+export const STREAM_OPTIONS = [
+  'from',
+  'tables',
+  'events',
+  'kinds',
+  'where',
+  'markers',
+  'progressEvery',
+  'hold',
+  'label',
+];
 
-/** Options of `consume` for any store. */
-export interface AnyConsumeOptions extends AnyStreamOptions {
-  readonly policy: unknown;
-}
-
-/** The streams of a store's log: Observables, async iterators and consumers. */
+/** The streams of a store's log: Observables and async iterators. */
 export class Streams {
   /** Where streams read the batches that are no longer in memory; undefined if there is no such place. */
-  stored: StoredBatches | undefined;
+  stored: StoredSource | undefined;
   readonly #log: Log;
   readonly #feed: Feed;
   readonly #pin: PinCursor;
@@ -69,10 +71,6 @@ export class Streams {
   readonly #watch: OnCollected;
   readonly #onError: OnError;
   readonly #waiters: OffsetWaiters;
-  /** The consumers that can make writers wait. */
-  readonly #blocking = new Set<Consumer>();
-  /** Resolve the writers that wait for a consumer. */
-  readonly #pendingWriters: (() => void)[] = [];
   #open = true;
 
   constructor({ log, feed, pin, known, subscribers, watch, onError, development }: StreamParts) {
@@ -95,7 +93,7 @@ export class Streams {
   }
 
   follow(options: AnyStreamOptions, tracker?: PositionTracker): AsyncIterableIterator<AnyBatch | Marker> {
-    const cursor = new Cursor(this.#source, this.#plan(options));
+    const cursor = this.cursor(options);
     const { hold = false, label = 'follow()' } = options;
     const ends = [() => cursor.close(), this.#subscribers.add('follow', label, () => cursor.next - 1)];
     if (hold) ends.push(this.#pin(label, () => cursor.next));
@@ -110,35 +108,9 @@ export class Streams {
     return follower;
   }
 
-  consume(handler: AnyHandler, options: AnyConsumeOptions, mayBlock: boolean): Consumption {
-    if (typeof handler !== 'function')
-      throw new MemoirError('OptionInvalid', `the handler must be a function, got ${show(handler)}`);
-    checkOptions('consume', options, ['policy', ...OPTIONS.filter((name) => name !== 'hold')]);
-    const { policy, label = 'consume()', ...rest } = options;
-    const pending = (): PendingBatches => createPending(policy, mayBlock);
-    const onRoom = (): void => {
-      if (this.#pendingWriters.length === 0 || this.isFull) return;
-      for (const wake of this.#pendingWriters.splice(0)) wake();
-    };
-    const cursor = new Cursor(this.#source, this.#plan(rest));
-    const consumer = new Consumer({ cursor, pending, handler, onError: this.#onError, onRoom });
-    consumer.onEnd(this.#feed.add(consumer));
-    consumer.onEnd(this.#subscribers.add('consume', label, () => consumer.offset));
-    consumer.onEnd(() => this.#blocking.delete(consumer));
-    if (consumer.blocks) this.#blocking.add(consumer);
-    consumer.pump();
-    return consumer;
-  }
-
-  /** True while a consumer with the policy `block` makes writers wait. */
-  get isFull(): boolean {
-    for (const consumer of this.#blocking) if (consumer.isFull) return true;
-    return false;
-  }
-
-  /** Resolves when `isFull` is false, in the order of the calls. */
-  async waitForRoom(): Promise<void> {
-    while (this.isFull) await new Promise<void>((resolve) => this.#pendingWriters.push(resolve));
+  /** A reader of the batches that the options select. */
+  cursor(options: AnyStreamOptions): Cursor {
+    return new Cursor(this.#source, this.#plan(options));
   }
 
   async waitFor(position: number | Position, signal: Abort | undefined): Promise<void> {
@@ -175,7 +147,7 @@ export class Streams {
 
   #plan(options: AnyStreamOptions): StreamPlan {
     this.checkOpen();
-    checkOptions('a stream', options, OPTIONS);
+    checkOptions('a stream', options, STREAM_OPTIONS);
     const { from, markers, progressEvery = 1000 } = options;
     if (from !== undefined) offsetOf(this.#log, from);
     if (!Number.isInteger(progressEvery) || progressEvery < 1) {

@@ -35,7 +35,7 @@ export interface CommitQueueParts {
   /** Appends a body before it returns, or returns false if that is impossible for this one. */
   readonly appendSync?: ((body: Uint8Array, schema: WrittenSchema) => boolean) | undefined;
   /** The log that readers see. It gets a batch once the batch is durable. */
-  readonly log: MemoryLog;
+  readonly log: MemoryLog & { keepBytes(body: Uint8Array, fingerprint: string): void };
   readonly retained: RetainedLog;
   readonly feed: Feed;
   readonly retention: Retention;

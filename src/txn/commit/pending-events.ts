@@ -1,4 +1,4 @@
-import { streamEvent, type AnyStreamEvent } from '../../log/streams/event-stream.js';
+import { streamEvent, type AnyStreamEvent } from '../../features/events/event-stream.js';
 import type { PendingBatch } from './pending-batch.js';
 
 /** Finds the events of a stream in the pending batches, without reading all of them for each stream. */

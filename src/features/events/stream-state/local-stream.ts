@@ -1,5 +1,5 @@
 import { MemoirError, show } from '../../../platform/errors.js';
-import type { AnyStreamEvent, StreamRange } from '../../../log/streams/event-stream.js';
+import type { AnyStreamEvent, StreamRange } from '../event-stream.js';
 import type { AnyStream } from './state-stream.js';
 
 /**

@@ -1,5 +1,5 @@
 import type { AnyChange } from '../../../log/batch.js';
-import { streamEvent, type AnyStreamEvent } from '../../../log/streams/event-stream.js';
+import { streamEvent, type AnyStreamEvent } from '../event-stream.js';
 import type { EventDefinitions } from '../emitted-events.js';
 import { streamsSequence } from '../../../txn/metadata/reserved-sequences.js';
 import type { StoreMetadata } from '../../../txn/metadata/store-metadata.js';

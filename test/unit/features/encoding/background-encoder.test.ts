@@ -1,9 +1,9 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
+import { EncodedLog } from '../../../../src/features/encoding/encoded-log.js';
 import { createStore, date, readSnapshot, table, type Store } from '../../../../src/index.js';
 import { BackgroundEncoder } from '../../../../src/features/encoding/background-encoder.js';
-import { MemoryLog } from '../../../../src/log/memory/memory-log.js';
 import { idle } from '../../../support/background-work.js';
 
 const Item = t.intersection([t.strict({ id: t.string, n: t.number }), t.partial({ at: date })]);
@@ -26,8 +26,8 @@ const body = new Uint8Array(60);
 const codec = { encode: () => body, decoder: undefined as never, fingerprint: '', frozen: false };
 
 /** A log with ten segments. */
-function filledLog(): MemoryLog {
-  const log = new MemoryLog('one');
+function filledLog(): EncodedLog {
+  const log = new EncodedLog('one');
   const batch = { at: 0, id: undefined, meta: {}, changes: [], events: [] };
   for (let offset = 1; offset <= 10_240; offset++) log.append([{ ...batch, offset }], { expect: offset - 1 });
   return log;

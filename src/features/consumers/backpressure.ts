@@ -1,6 +1,6 @@
 import { MemoirError, show } from '../../platform/errors.js';
-import type { AnyBatch, AnyChange } from '../batch.js';
-import { NetChanges } from './net-changes.js';
+import type { AnyBatch, AnyChange } from '../../log/batch.js';
+import { NetChanges } from '../../log/streams/net-changes.js';
 
 /**
  * What happens to batches that arrive while a consumer is busy. Every policy uses bounded memory.

@@ -1,13 +1,12 @@
-import type { AnyBatch } from '../batch.js';
+import type { EventLocation } from '../../log/archive.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { EventIndex, MemoryLog } from '../../log/memory/memory-log.js';
+import { assert } from '../../platform/assert.js';
 
-/** The location of an event in the log. */
-export interface EventLocation {
-  /** Its position in its stream. */
-  readonly position: number;
-  /** The offset of its batch. */
-  readonly offset: number;
-  /** Its index among the events of the batch. */
-  readonly indexInBatch: number;
+/** The index of a log that was created with one. */
+export function streamIndexOf({ eventIndex }: MemoryLog): StreamIndex {
+  assert(eventIndex instanceof StreamIndex, 'a log with events has an index of their streams');
+  return eventIndex;
 }
 
 /** The minimum number of removed entries before an array is compacted. */
@@ -17,7 +16,7 @@ const REMOVED_MIN = 1024;
  * Finds the events of each stream in the log. Stores three numbers per event, as long as its batch is kept. A lookup
  * takes logarithmic time.
  */
-export class StreamIndex {
+export class StreamIndex implements EventIndex {
   readonly #byName = new Map<string, StreamEntries>();
   /** The streams and offsets of all events, in the order of the log, to find the events that truncation removes. */
   #order: string[] = [];

@@ -1,5 +1,6 @@
+import type { EventLocation } from '../../../../src/log/archive.js';
 import type { AnyBatch, AnyEvent } from '../../../../src/log/batch.js';
-import { StreamIndex, type EventLocation } from '../../../../src/log/memory/stream-index.js';
+import { StreamIndex } from '../../../../src/features/events/stream-index.js';
 import { assertSame, testAgainstModel, type ModelTest } from '../../../support/model-test.js';
 import type { TestRandom } from '../../../support/test-random.js';
 

@@ -1,7 +1,7 @@
 import { isThenable } from '../../platform/promises.js';
-import type { AnyBatch } from '../batch.js';
-import type { Cursor, Marker } from './cursor.js';
-import type { Listener } from '../memory/feed.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { Cursor, Marker } from '../../log/streams/cursor.js';
+import type { Listener } from '../../log/memory/feed.js';
 import type { AnyCoalesced, Gap, PendingItem, PendingBatches } from './backpressure.js';
 
 /** Any item that a consumer's handler receives. */

@@ -2,11 +2,11 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { TypeOf } from '../../codecs/values/codec.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
-import type { ArchivedStream, ScannedStream } from '../archive.js';
-import type { AnyBatch, AnyEvent, Meta } from '../batch.js';
-import type { EventLocation } from '../memory/stream-index.js';
-import { lineageChangedError } from '../position.js';
-import type { RetainedLog } from '../retained-log.js';
+import type { ArchivedStream, EventLocation, ScannedStream } from '../../log/archive.js';
+import type { AnyBatch, AnyEvent, Meta } from '../../log/batch.js';
+import { lineageChangedError } from '../../log/position.js';
+import type { RetainedLog } from '../../log/retained-log.js';
+import { streamIndexOf } from './stream-index.js';
 import { oldestNeeded, spanOf, type Span } from './stream-span.js';
 
 /** An event of a stream, with the metadata of its batch. */
@@ -118,7 +118,7 @@ export class LoggedStream {
 
   /** `head + 1` if no event is. */
   get #firstInMemory(): number {
-    const first = this.#log.memory.streams.atOrAfter(this.name, 1)?.position ?? this.#tail.at(0)?.position;
+    const first = streamIndexOf(this.#log.memory).atOrAfter(this.name, 1)?.position ?? this.#tail.at(0)?.position;
     return Math.min(first ?? Infinity, this.head + 1);
   }
 
@@ -191,7 +191,7 @@ export class LoggedStream {
     if (old !== undefined) return old;
     const first = this.#tail.at(0)?.position ?? this.head + 1;
     if (position < first) {
-      const { streams } = this.#log.memory;
+      const streams = streamIndexOf(this.#log.memory);
       const logged = reverse ? streams.atOrBefore(this.name, position) : streams.atOrAfter(this.name, position);
       if (reverse || (logged !== undefined && logged.position < first)) return logged;
     }

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
 import { json } from '../../../../src/codecs/json/json-codec.js';
+import { EncodedLog } from '../../../../src/features/encoding/encoded-log.js';
 import type { AnyBatch } from '../../../../src/log/batch.js';
 import { batchFormat } from '../../../../src/log/format/batch-schema.js';
-import { EncodedBatch } from '../../../../src/log/memory/encoded-batch.js';
-import { MemoryLog } from '../../../../src/log/memory/memory-log.js';
+import { EncodedBatch } from '../../../../src/features/encoding/encoded-batch.js';
 
 const field = { name: 'k', shape: { kind: 'string' }, optional: false } as const;
 const row = { kind: 'record', name: 'Row', fields: [field] } as const;
@@ -21,8 +21,8 @@ function batchOf(offset: number): AnyBatch {
 }
 
 /** A log whose first batches are encoded, and the others as appended. */
-function mixedLog(encoded: number, count: number, fingerprint = schema.fingerprint): MemoryLog {
-  const log = new MemoryLog('one');
+function mixedLog(encoded: number, count: number, fingerprint = schema.fingerprint): EncodedLog {
+  const log = new EncodedLog('one');
   for (let offset = 1; offset <= encoded; offset++)
     log.appendEncoded(
       new EncodedBatch(offset, encoder.encode(batchOf(offset)), fingerprint, (body) => decoder.decode(body)),

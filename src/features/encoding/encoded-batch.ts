@@ -1,5 +1,5 @@
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
-import type { AnyBatch } from '../batch.js';
+import type { AnyBatch } from '../../log/batch.js';
 
 /** A batch as another log has stored it. Each access decodes it again. */
 export class EncodedBatch {

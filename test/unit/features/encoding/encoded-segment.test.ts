@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
 import { json } from '../../../../src/codecs/json/json-codec.js';
+import { EncodedLog } from '../../../../src/features/encoding/encoded-log.js';
 import type { AnyBatch } from '../../../../src/log/batch.js';
 import { batchFormat } from '../../../../src/log/format/batch-schema.js';
-import { MemoryLog } from '../../../../src/log/memory/memory-log.js';
 
 const { encoder, decoder, schema } = batchFormat(json, { tables: [], events: undefined });
 
@@ -15,8 +15,8 @@ const batchAt = (offset: number): AnyBatch => ({
 const COUNT = 6 * 1024 + 100;
 
 /** A log that has received the bytes of those batches for which `hasBytes` returns true. */
-function filledLog(hasBytes = (_offset: number) => true, fingerprint = schema.fingerprint): MemoryLog {
-  const log = new MemoryLog('one');
+function filledLog(hasBytes = (_offset: number) => true, fingerprint = schema.fingerprint): EncodedLog {
+  const log = new EncodedLog('one');
   for (let offset = 1; offset <= COUNT; offset++) {
     log.append([batchAt(offset)], { expect: offset - 1 });
     if (hasBytes(offset)) log.keepBytes(encoder.encode(batchAt(offset)), fingerprint);
@@ -25,7 +25,7 @@ function filledLog(hasBytes = (_offset: number) => true, fingerprint = schema.fi
 }
 
 /** Encodes old segments. Returns how many batches had to be encoded. */
-function encodeAll(log: MemoryLog): number {
+function encodeAll(log: EncodedLog): number {
   let encoded = 0;
   const encode = (batch: AnyBatch) => {
     encoded++;
@@ -35,7 +35,7 @@ function encodeAll(log: MemoryLog): number {
   return encoded;
 }
 
-function expectBatches(log: MemoryLog, change = (batch: AnyBatch) => batch): void {
+function expectBatches(log: EncodedLog, change = (batch: AnyBatch) => batch): void {
   expect([...log.read(1)]).toStrictEqual(Array.from({ length: COUNT }, (_, i) => change(batchAt(i + 1))));
   expect(log.at(2048)).not.toBe(log.at(2048));
   expect(log.at(2049)).toBe(log.at(2049));
@@ -59,7 +59,7 @@ describe('a segment whose bytes the log has received', () => {
   });
 
   it('is encoded again if its bytes were too many to keep', () => {
-    const log = new MemoryLog('one');
+    const log = new EncodedLog('one');
     const large = (offset: number) => ({ ...batchAt(offset), meta: { actor: 'a'.repeat(2000) } });
     for (let offset = 1; offset <= 5 * 1024; offset++) {
       log.append([large(offset)], { expect: offset - 1 });

@@ -2,8 +2,8 @@ import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { AnyBatch } from '../batch.js';
-import type { BatchDecoder } from '../format/batch-coder.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { BatchDecoder } from '../../log/format/batch-coder.js';
 import { EncodedBatch } from './encoded-batch.js';
 
 /** How batches are encoded and decoded. */

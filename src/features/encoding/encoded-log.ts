@@ -1,0 +1,177 @@
+import type { AnyBatch } from '../../log/batch.js';
+import { indexInSegment, MemoryLog, SEGMENT_BATCHES, segmentOf, type LogOrigin } from '../../log/memory/memory-log.js';
+import { assert } from '../../platform/assert.js';
+import { EncodedBatch } from './encoded-batch.js';
+import { SegmentBytes, SegmentEncoder, type EncodedSegment, type SegmentCodec } from './encoded-segment.js';
+
+/** The number of newest segments that are never encoded, so that readers of recent batches get the appended objects. */
+const UNENCODED_SEGMENTS = 4;
+
+/** Segments with a larger batch are not encoded: encoding it would block the event loop. */
+const CHANGES_MAX = 1024;
+
+/** Batches as they were appended. Those below the floor have been removed. */
+type BatchObjects = (AnyBatch | EncodedBatch | undefined)[];
+
+/** A log in memory whose older segments are encoded to bytes in idle time. The newest hold the appended objects. */
+export class EncodedLog extends MemoryLog {
+  declare protected readonly segments: Map<number, BatchObjects>;
+  /** A segment is either here or in `segments`. */
+  readonly #encoded = new Map<number, EncodedSegment>();
+  /** What `keepBytes` has received of segments that are not encoded yet. */
+  readonly #bytes = new Map<number, SegmentBytes>();
+  #nextToEncode = segmentOf(this.floor);
+  #encoding: { readonly segment: number; readonly work: SegmentEncoder } | undefined;
+
+  /** Appends a batch without events that another log has stored, and which need not be decoded yet. */
+  appendEncoded(batch: EncodedBatch): void {
+    const { at } = batch;
+    assert(batch.offset === this.head + 1, 'offsets have no gaps');
+    assert(at >= this.lastAt, 'time does not go back');
+    this.store(batch, at);
+  }
+
+  /**
+   * Keeps the bytes of the newest batch, as a durable log has stored it. A segment with those of all its batches need
+   * not be encoded.
+   */
+  keepBytes(body: Uint8Array, fingerprint: string): void {
+    const segment = segmentOf(this.head);
+    const index = indexInSegment(this.head);
+    if (index === 0) this.#bytes.set(segment, new SegmentBytes(fingerprint, SEGMENT_BATCHES));
+    if (this.#bytes.get(segment)?.add(index, body, fingerprint) === false) this.#bytes.delete(segment);
+  }
+
+  override find(offset: number): AnyBatch | undefined {
+    if (!(offset >= this.floor && offset <= this.head)) return undefined;
+    const stored = this.segments.get(segmentOf(offset));
+    if (stored === undefined) return this.#encoded.get(segmentOf(offset))!.batch(indexInSegment(offset));
+    const batch = stored[indexInSegment(offset)];
+    return batch instanceof EncodedBatch ? batch.decode() : batch;
+  }
+
+  override timeOf(offset: number): number {
+    const encoded = offset < this.floor ? undefined : this.#encoded.get(segmentOf(offset));
+    return encoded === undefined ? super.timeOf(offset) : encoded.timeOf(indexInSegment(offset));
+  }
+
+  /** The size of the encoded segments, in bytes. */
+  get encodedBytes(): number {
+    let bytes = 0;
+    for (const { size } of this.#encoded.values()) bytes += size;
+    return bytes;
+  }
+
+  /** True if there are segments to encode. */
+  get hasUnencoded(): boolean {
+    return this.#nextToEncode + UNENCODED_SEGMENTS < Math.floor(this.head / SEGMENT_BATCHES);
+  }
+
+  /** Encodes at most one batch, or a segment whose bytes are known; returns false if nothing is left to encode. */
+  encodeStep(codec: SegmentCodec): boolean {
+    if (this.hasUnencoded) this.#encodeNext(codec);
+    return this.hasUnencoded;
+  }
+
+  #encodeNext(codec: SegmentCodec): void {
+    const segment = this.#nextToEncode;
+    const stored = this.segments.get(segment);
+    // It has been removed.
+    if (stored === undefined) return this.#finishSegment(segment);
+    const known = this.#bytes.get(segment)?.toSegment(codec);
+    if (known !== undefined) return this.#finishSegment(segment, known);
+    if (this.#encoding?.segment !== segment) {
+      if (!isSmall(stored)) return this.#finishSegment(segment);
+      this.#encoding = { segment, work: new SegmentEncoder(stored, SEGMENT_BATCHES, codec) };
+    }
+    const done = this.#encoding.work.step();
+    if (done !== undefined) this.#finishSegment(segment, done ?? undefined);
+  }
+
+  /** @param encoded undefined if the segment stays as it is */
+  #finishSegment(segment: number, encoded?: EncodedSegment): void {
+    if (encoded !== undefined) {
+      this.#encoded.set(segment, encoded);
+      this.segments.delete(segment);
+    }
+    this.#encoding = undefined;
+    this.#bytes.delete(segment);
+    this.#nextToEncode = segment + 1;
+  }
+
+  /** All batches that are not encoded, and those whose bytes may have what is searched for. */
+  *search(isWanted: (bytes: Uint8Array) => boolean): Generator<AnyBatch> {
+    const searches = this.#segmentNumbers().map(
+      (segment) => this.#encoded.get(segment)?.search(isWanted) ?? searchObjects(this.segments.get(segment)!, isWanted),
+    );
+    for (const found of searches)
+      for (const batch of found) if (batch !== undefined && batch.offset >= this.floor) yield batch;
+  }
+
+  /**
+   * Replaces batches by others with the same offset and time, step by step. `change` returns those that stay.
+   * Batches can be appended and truncated meanwhile.
+   *
+   * @param mayChange false for encoded batches that certainly stay
+   */
+  *erase(change: (batch: AnyBatch) => AnyBatch, mayChange: (bytes: Uint8Array) => boolean): Generator<undefined> {
+    for (const segment of this.#segmentNumbers()) {
+      const [encoded, stored] = [this.#encoded.get(segment), this.segments.get(segment)];
+      // A segment that is being encoded is encoded again.
+      this.#encoding = undefined;
+      this.#bytes.delete(segment);
+      if (encoded !== undefined) this.#encoded.set(segment, encoded.rewrite(change, mayChange));
+      else stored?.forEach((batch, i) => (stored[i] = batch && changed(batch, change, mayChange)));
+      yield undefined;
+    }
+  }
+
+  #segmentNumbers(): number[] {
+    return [...this.#encoded.keys(), ...this.segments.keys()].sort((a, b) => a - b);
+  }
+
+  protected override dropSegment(segment: number): void {
+    super.dropSegment(segment);
+    this.#encoded.delete(segment);
+    this.#bytes.delete(segment);
+  }
+
+  override clear(after: LogOrigin): void {
+    super.clear(after);
+    this.#encoded.clear();
+    this.#bytes.clear();
+    this.#encoding = undefined;
+    this.#nextToEncode = segmentOf(this.floor);
+  }
+}
+
+/** True if every batch is small enough to encode without blocking the event loop. */
+function isSmall(stored: BatchObjects): boolean {
+  return stored.every((batch) => {
+    if (batch === undefined || batch instanceof EncodedBatch) return true;
+    return batch.changes.length + batch.events.length <= CHANGES_MAX;
+  });
+}
+
+function* searchObjects(
+  stored: BatchObjects,
+  isWanted: (bytes: Uint8Array) => boolean,
+): Generator<AnyBatch | undefined> {
+  for (const batch of stored) {
+    if (!(batch instanceof EncodedBatch)) yield batch;
+    else if (isWanted(batch.body)) yield batch.decode();
+  }
+}
+
+/** The result of `change`; the given batch if nothing changes. */
+function changed(
+  batch: AnyBatch | EncodedBatch,
+  change: (batch: AnyBatch) => AnyBatch,
+  mayChange: (bytes: Uint8Array) => boolean,
+): AnyBatch | EncodedBatch {
+  if (!(batch instanceof EncodedBatch)) return change(batch);
+  if (!mayChange(batch.body)) return batch;
+  const before = batch.decode();
+  const after = change(before);
+  return after === before ? batch : after;
+}

@@ -1,0 +1,169 @@
+import type { AnyBatch } from '../../log/batch.js';
+import type { Log } from '../../log/log.js';
+import type { Feed } from '../../log/memory/feed.js';
+import { compactedError } from '../../log/position.js';
+import type { StoredSource, StoredSourceReader } from '../../log/streams/cursor.js';
+import { MemoirError } from '../../platform/errors.js';
+
+/** The batches of a log outside the process. */
+export interface StoredBatches {
+  /** The oldest batch that can be read. */
+  readonly floor: number;
+  /** The caller discards it, and what it has read, if the store is restored or values are erased. */
+  cursor(): StoredCursor;
+  /**
+   * Reads the batches from an offset on synchronously, if `keep` allows them in memory and they just have not been
+   * loaded. Undefined for older ones.
+   */
+  windowReader(from: number): ((offset: number) => AnyBatch) | undefined;
+  /** Resolves when a restore or erasure that is under way has ended. A read that fails because of one is repeated. */
+  whenStable(): Promise<void>;
+}
+
+/** Reads stored batches under the current schema, and ahead while they are consecutive. It keeps no file open. */
+export interface StoredCursor {
+  /** A batch if it was read ahead, unless it is time to let other work run. */
+  find(offset: number): AnyBatch | undefined;
+  load(offset: number): Promise<AnyBatch>;
+}
+
+interface StoredReaderParts {
+  readonly log: Log;
+  readonly feed: Feed;
+  readonly stored: StoredBatches;
+}
+
+/** Lets the streams of a store read its stored batches. */
+export function storedSource(parts: StoredReaderParts): StoredSource {
+  return {
+    get floor() {
+      return parts.stored.floor;
+    },
+    open: (from, onLoaded) => new StreamReader(parts, from, onLoaded),
+    whenStable: () => parts.stored.whenStable(),
+  };
+}
+
+/** Reads each batch of a stream from the nearest place: memory, the window that was not loaded, or the stored log. */
+class StreamReader implements StoredSourceReader {
+  readonly #parts: StoredReaderParts;
+  readonly #onLoaded: () => void;
+  #reader: StoredReader | undefined;
+  /** Set if the stream begins with batches of the window that were not loaded when the store was opened. */
+  #readWindow: ((offset: number) => AnyBatch) | undefined;
+
+  constructor(parts: StoredReaderParts, from: number, onLoaded: () => void) {
+    this.#parts = parts;
+    this.#onLoaded = onLoaded;
+    if (from < parts.log.floor) this.#readWindow = parts.stored.windowReader(from);
+  }
+
+  read(offset: number): AnyBatch | undefined {
+    const { log, feed } = this.#parts;
+    if (this.#reader?.isOver === true) this.close();
+    const unloaded = this.#readUnloaded(offset);
+    if (unloaded !== undefined) return unloaded;
+    if (offset >= log.floor) return log.at(offset);
+    if (feed.closed) throw closedError(offset);
+    this.#reader ??= new StoredReader(this.#parts, offset, this.#onLoaded);
+    return this.#reader.take();
+  }
+
+  close(): void {
+    this.#reader?.close();
+    this.#reader = undefined;
+  }
+
+  /** Batches of the window arrive at once, and also after the store has closed, as if they were in memory. */
+  #readUnloaded(offset: number): AnyBatch | undefined {
+    try {
+      if (offset < this.#parts.log.floor) return this.#readWindow?.(offset);
+    } catch {
+      // A restore may be under way. `StoredReader` waits for its end, and reports a fault that remains.
+    }
+    this.#readWindow = undefined;
+    return undefined;
+  }
+}
+
+/** Reads the stored batches from an offset up to the oldest one in memory, one at a time and only on demand. */
+class StoredReader {
+  readonly #parts: StoredReaderParts;
+  readonly #onLoaded: () => void;
+  readonly #stopListening: () => void;
+  readonly #epoch: number;
+  readonly #erasures: number;
+  readonly #last: number;
+  #next: number;
+  /** Undefined once it is closed. */
+  #cursor: StoredCursor | undefined;
+  #loaded: { readonly batch: AnyBatch } | { readonly error: unknown } | undefined;
+  #isLoading = false;
+
+  /** @param onLoaded called when a read that `take` has started is over */
+  constructor(parts: StoredReaderParts, from: number, onLoaded: () => void) {
+    const { log, feed, stored } = parts;
+    this.#parts = parts;
+    this.#onLoaded = onLoaded;
+    this.#epoch = log.epoch;
+    this.#erasures = log.erasures;
+    this.#next = from;
+    this.#last = log.floor - 1;
+    this.#cursor = stored.cursor();
+    // A stream that nobody reads must not keep batches that were replaced, or whose store is closed.
+    const closeIfOver = (): void => {
+      if (this.isOver) this.close();
+    };
+    this.#stopListening = feed.add({ deliver: closeIfOver, reset: closeIfOver, end: () => this.close() });
+  }
+
+  /** True if it has returned all its batches, or if a restore or an erasure may have changed them. */
+  get isOver(): boolean {
+    const { epoch, erasures } = this.#parts.log;
+    return this.#next > this.#last || epoch !== this.#epoch || erasures !== this.#erasures;
+  }
+
+  /** The next batch if it is loaded; otherwise starts to load it. @throws what the read has failed with */
+  take(): AnyBatch | undefined {
+    if (this.#isLoading) return undefined;
+    const loaded = this.#loaded;
+    if (loaded !== undefined && 'error' in loaded) throw loaded.error;
+    const batch = loaded?.batch ?? (this.#next < this.#floor ? undefined : this.#cursor?.find(this.#next));
+    this.#loaded = undefined;
+    if (batch === undefined) void this.#load();
+    else this.#next++;
+    return batch;
+  }
+
+  close(): void {
+    if (this.#cursor === undefined) return;
+    this.#cursor = this.#loaded = undefined;
+    this.#stopListening();
+  }
+
+  get #floor(): number {
+    return Math.min(this.#parts.stored.floor, this.#parts.log.floor);
+  }
+
+  async #load(): Promise<void> {
+    this.#isLoading = true;
+    try {
+      this.#loaded = { batch: await this.#read() };
+    } catch (error) {
+      await this.#parts.stored.whenStable();
+      this.#loaded = { error };
+    }
+    this.#isLoading = false;
+    this.#onLoaded();
+  }
+
+  async #read(): Promise<AnyBatch> {
+    if (this.#next < this.#floor) throw compactedError(this.#parts.log, this.#next, this.#floor);
+    return await this.#cursor!.load(this.#next);
+  }
+}
+
+function closedError(offset: number): MemoirError {
+  const message = `the store closed before the stream had read batch ${offset}: open it, and resume there`;
+  return new MemoirError('StoreClosed', message, { offset });
+}
