@@ -125,14 +125,7 @@ export { createStore } from './full-store/create-store.js';
 export type { AnyStore, DurableStore, Store, ViewOf } from './full-store/types/writable-store.js';
 export type { SyncStore } from './full-store/types/sync-store.js';
 export type { SharedStore, WriterInfo } from './full-store/types/shared-store.js';
-export type {
-  OpenOptions,
-  RestoreOptions,
-  Sampling,
-  StoreOptions,
-  Strict,
-  SyncOptions,
-} from './full-store/types/options.js';
+export type { OpenOptions, RestoreOptions, Sampling, StoreOptions, SyncOptions } from './full-store/types/options.js';
 export type {
   AsyncTransaction,
   AsyncTransactionTools,
@@ -190,3 +183,4 @@ export type {
 export { upgrade } from './features/upgrades/upgrade.js';
 export type { Upgrade, UpgradeOptions, UpgradePortions } from './features/upgrades/upgrade.js';
 export type { Limits } from './txn/writes/write-context.js';
+export type { Strict } from './store/store-options.js';

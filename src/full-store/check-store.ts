@@ -1,16 +1,16 @@
-import { streamIndexOf } from '../features/events/stream-index.js';
-import { assert } from '../platform/assert.js';
 import { equalPlain } from '../codecs/values/equality.js';
-import type { TableState } from '../projections/tables/table-state.js';
+import { StoredMetadata } from '../features/encoding/stored-metadata.js';
+import { streamIndexOf } from '../features/events/stream-index.js';
+import { checkProjection } from '../features/projections/check-projection.js';
+import { assert } from '../platform/assert.js';
 import { loadBatch } from '../projections/tables/apply-batch.js';
 import { Engine } from '../projections/tables/engine.js';
-import { StoreMetadata } from '../txn/metadata/store-metadata.js';
+import type { TableState } from '../projections/tables/table-state.js';
 import { versionSequence } from '../txn/metadata/reserved-sequences.js';
-import { checkProjection } from '../features/projections/check-projection.js';
-import type { StoreParts } from './full-parts.js';
+import type { FullParts } from './full-parts.js';
 
 /** Checks the structures of a store, and the tables of its projections. @throws `Defect` */
-export function checkStore(parts: StoreParts): void {
+export function checkStore(parts: FullParts): void {
   checkStructures(parts);
   const { projector, log, metadata, gaps } = parts;
   for (const definition of projector?.definitionsAt(log.head) ?? []) {
@@ -22,7 +22,7 @@ export function checkStore(parts: StoreParts): void {
 }
 
 /** Compares the structures of a store with each other. @throws `Defect` if two disagree */
-export function checkStructures(parts: StoreParts): void {
+export function checkStructures(parts: FullParts): void {
   parts.engine.check();
   parts.reconstruction.check();
   if (parts.retention.hasFullHistory) checkReplay(parts);
@@ -32,11 +32,11 @@ export function checkStructures(parts: StoreParts): void {
  * Replays the whole log into new tables and compares their rows with the store's. They have no indexes, which would
  * take most of the time: those of the store have been compared with its rows.
  */
-function checkReplay({ engine, log, metadata, retention }: StoreParts): void {
+function checkReplay({ engine, log, metadata, retention }: FullParts): void {
   const replayed = new Engine(
     new Map([...engine.tables].map(([name, { definition }]) => [name, { ...definition, indexes: [] }])),
   );
-  const replayedState = new StoreMetadata(0);
+  const replayedState = new StoredMetadata(0);
   for (const batch of log.read(1)) {
     loadBatch(replayed, batch);
     replayedState.apply(batch);

@@ -1,10 +1,10 @@
 import type { NamedConsumers } from '../features/consumers/named-consumers.js';
 import { DurableStore, type DurableStoreParts } from './durable-store.js';
 import { OutboxProcessor } from '../features/effects/outbox-processor.js';
+import type { FullParts } from './full-parts.js';
 import { followStore } from './projected/follow-store.js';
 import type { OlderBatches } from '../features/projections/refolded-batches.js';
 import { ReadableStore } from './readable-store.js';
-import type { StoreParts } from './full-parts.js';
 import { WritableStore } from './writable-store.js';
 import type { DurableWriter } from './writers/durable-writer.js';
 import type { StoreWriter } from '../store/store-writer.js';
@@ -12,7 +12,7 @@ import { SyncWriter } from './writers/sync-writer.js';
 import type { MemoryWriter } from './writers/memory-writer.js';
 
 /** Makes a store that commits to memory. */
-export function memoryStore(parts: StoreParts, writer: MemoryWriter): WritableStore {
+export function memoryStore(parts: FullParts, writer: MemoryWriter): WritableStore {
   parts.settings.constraints.enforceIn(parts.engine);
   const effects = startEffects(parts, writer);
   return new WritableStore({ parts, writer, effects, project: (...given) => followStore(parts, writer, ...given) });
@@ -20,7 +20,7 @@ export function memoryStore(parts: StoreParts, writer: MemoryWriter): WritableSt
 
 /** Makes a store that commits to a log outside the process. */
 export function durableStore(
-  parts: StoreParts,
+  parts: FullParts,
   writer: DurableWriter | SyncWriter,
   consumers: NamedConsumers | undefined,
 ): DurableStore {
@@ -33,7 +33,7 @@ export function durableStore(
 
 /** @param isActive false if another process runs the effects for now */
 export function startEffects(
-  parts: StoreParts,
+  parts: FullParts,
   writer: Pick<StoreWriter, 'commit'>,
   isActive = true,
 ): OutboxProcessor | undefined {
@@ -44,7 +44,7 @@ export function startEffects(
 
 /** Makes a store that only reads from these parts. Its batches come from elsewhere. */
 export function readOnlyStore(
-  parts: StoreParts,
+  parts: FullParts,
   close: () => void | Promise<void>,
   older?: OlderBatches,
 ): ReadableStore {

@@ -9,10 +9,10 @@ import { firstInLog } from '../features/past-states/first-in-log.js';
 import type { Condition } from '../features/past-states/first-where.js';
 import { WritableStore, type WritableStoreParts } from './writable-store.js';
 import type { DurableWriter } from './writers/durable-writer.js';
-import type { StoreWriter } from '../store/store-writer.js';
+import type { FullWriter } from './writers/full-writer.js';
 
 export interface DurableStoreParts extends WritableStoreParts {
-  readonly writer: StoreWriter & Pick<DurableWriter, 'saveSnapshot'>;
+  readonly writer: FullWriter & Pick<DurableWriter, 'saveSnapshot'>;
   /** Undefined if the log cannot store their positions. */
   readonly consumers: NamedConsumers | undefined;
   /** Whether a transaction is in the log when `transact` returns. */

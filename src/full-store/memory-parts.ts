@@ -1,17 +1,16 @@
 import { currentSchema } from '../codecs/evolution/current-schema.js';
-import { Engine } from '../projections/tables/engine.js';
+import { StoredMetadata } from '../features/encoding/stored-metadata.js';
+import { adoptProjections } from '../features/projections/build/stored-projections.js';
 import { LoadedState, type LoadOptions } from '../features/snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
-import { createLog } from './create-log.js';
-import type { StoreSettings } from './full-settings.js';
-import { createStoreParts, type StoreParts } from './full-parts.js';
-import { StateHashHistory } from '../txn/metadata/state-hash-history.js';
-import { StoreMetadata } from '../txn/metadata/store-metadata.js';
+import { Engine } from '../projections/tables/engine.js';
 import { MemoryCommitter } from '../txn/commit/committer.js';
-import { adoptProjections } from '../features/projections/build/stored-projections.js';
+import { createLog } from './create-log.js';
+import { createFullParts, type FullParts } from './full-parts.js';
+import type { FullSettings } from './full-settings.js';
 
 /** Creates the parts of a store whose log is in memory, and loads its snapshot, if any. */
-export function createMemoryParts(settings: StoreSettings, lineage = settings.lineage): StoreParts {
+export function createMemoryParts(settings: FullSettings, lineage = settings.lineage): FullParts {
   const { definitions, snapshot, development, filterRows, idWindow, stateHash } = settings;
   const engine = new Engine(definitions, filterRows);
   const loaded =
@@ -19,12 +18,12 @@ export function createMemoryParts(settings: StoreSettings, lineage = settings.li
       ? undefined
       : loadSnapshot(snapshot, engine, { today: currentSchema(settings), development, stateHash });
   const log = createLog(lineage, { head: snapshot?.offset ?? 0, lastAt: loaded?.at ?? -Infinity });
-  const metadata = new StoreMetadata(idWindow, stateHash ? new StateHashHistory() : undefined);
+  const metadata = new StoredMetadata(idWindow, stateHash);
   if (loaded !== undefined) {
     adoptProjections(loaded, settings, { written: snapshot!.schema, today: currentSchema(settings) });
     metadata.reset(loaded);
   }
-  const parts = createStoreParts({
+  const parts = createFullParts({
     ...{ settings, engine, log, metadata },
     createCommitter: (feed, retention) => new MemoryCommitter(log, feed, retention),
   });

@@ -3,7 +3,8 @@ import { invalidDefinition as invalid, MemoirError, show } from '../platform/err
 import { platform } from '../platform/platform.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { ByteLog, LogPlan } from '../log/byte-log.js';
-import { checkKeep, resolveStoreOptions, type StoreSettings } from './full-settings.js';
+import { checkKeep } from '../store/store-settings.js';
+import { resolveStoreOptions, type FullSettings } from './full-settings.js';
 import type { StoreOptions } from './types/options.js';
 
 /** Time between two attempts to open a locked log, in ms. */
@@ -33,7 +34,7 @@ export function settingsWith(
   plan: LogPlan,
   { retain, ...options }: StoreOptions<Tables> & { readonly retain?: Keep },
   isReadOnly = false,
-): StoreSettings {
+): FullSettings {
   const { codec = plan.codec, keep = plan.keep } = options;
   const settings = resolveStoreOptions({ ...options, codec, ...(keep !== undefined && { keep }) }, isReadOnly);
   if (retain === undefined) return { ...settings, retain: typeof keep === 'object' ? 'window' : keep };

@@ -1,9 +1,12 @@
+import { StoredMetadata } from '../features/encoding/stored-metadata.js';
+import { dropSnapshotsAfterHead } from '../features/snapshots/newest-snapshot.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
 import { refuseStoredTables } from '../codecs/definitions/stored-definitions.js';
 import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { SharedLogPlan } from '../log/blocks/shared-log.js';
 import type { LogPlan } from '../log/byte-log.js';
+import { limitOrDefault } from '../store/store-settings.js';
 import { retentionOf } from './archive/retention-limit.js';
 import { DurableWriter } from './writers/durable-writer.js';
 import { SnapshotSchedule } from './writers/snapshot-schedule.js';
@@ -19,7 +22,6 @@ import type { WritableStore } from './writable-store.js';
 import { platform } from '../platform/platform.js';
 import { initializeLog } from './recovery/initialize-log.js';
 import { recoverStore } from './recovery/recover-store.js';
-import { limitOrDefault } from './full-settings.js';
 import { CommitQueue, type CommitQueueParts } from '../txn/commit/commit-queue.js';
 import type { DurableStore } from './types/writable-store.js';
 import type { OpenOptions, SyncOptions } from './types/options.js';
@@ -28,10 +30,7 @@ import type { SyncStore } from './types/sync-store.js';
 import { openSharedStore } from './sharing/open-shared-store.js';
 import { AppendedLog } from '../features/erasure/erasure-log.js';
 import type { FollowingOptions, FollowingStore } from './types/following-store.js';
-import { StateHashHistory } from '../txn/metadata/state-hash-history.js';
-import { StoreMetadata } from '../txn/metadata/store-metadata.js';
 import { checkReferencesInSlices } from '../features/references/check-stored-references.js';
-import { dropSnapshotsAfterHead } from '../features/encoding/stored-batches.js';
 import { pendingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { runUpgrades } from '../features/upgrades/run-upgrades.js';
 
@@ -183,13 +182,13 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
       ...(sync && { appendSync }),
     };
     let queue: CommitQueue | undefined;
-    const metadata = new StoreMetadata(idWindow, stateHash ? new StateHashHistory() : undefined);
+    const metadata = new StoredMetadata(idWindow, stateHash);
     const consumers = durableLog.positions && (await NamedConsumers.load(durableLog.positions, durableLog));
     const schedule = new SnapshotSchedule(plan.snapshotEvery ?? (durableLog.history === undefined ? {} : undefined));
     const { parts, archive } = await recoverStore({
       ...{ settings, durableLog, consumers, schedule },
       retainsAll: () => retentionOf(settings, metadata, { log: durableLog, plan }) === 'all',
-      allMetadata: [metadata, new StoreMetadata(idWindow, undefined, metadata)],
+      allMetadata: [metadata, new StoredMetadata(idWindow, false, metadata)],
       createCommitter: (init) => (queue = new CommitQueue({ ...init, ...queueParts })),
     });
     parts.transactionParts.streamState.checkOption();

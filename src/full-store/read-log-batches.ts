@@ -6,10 +6,10 @@ import { onAbort, type Abort } from '../platform/abort.js';
 import { invalidDefinition as invalid } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import type { Projection, TablesOf } from '../features/projections/definition/projection-types.js';
+import { limitOrDefault } from '../store/store-settings.js';
 import { checkPlan, settingsWith } from './open-log.js';
 import { reopenErasedLog } from './replication/reopen-erased-log.js';
 import { decodeBatches } from '../features/encoding/stored-batches.js';
-import { limitOrDefault } from './full-settings.js';
 import type { FollowingOptions } from './types/following-store.js';
 
 /** Options of `readLog`. */

@@ -23,13 +23,13 @@ import { readDiff, readRowHistory } from '../store/past-reads.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
 import { stepsInSlices, stepsOf, type AnyStepsRange } from '../features/past-states/steps.js';
 import { statsOf } from '../features/statistics/stats.js';
-import type { StoreParts } from './full-parts.js';
 import { takeSnapshot } from '../features/snapshots/take-snapshot.js';
+import type { FullParts } from './full-parts.js';
 import type { ProjectOptions } from './types/readable-store.js';
 
 export interface ReadableStoreParts {
   /** Where the store reads from. */
-  readonly parts: StoreParts;
+  readonly parts: FullParts;
   /** Starts a projection that follows the store. */
   readonly project: (projection: unknown, options: ProjectOptions) => Promise<unknown>;
   readonly close: () => void | Promise<void>;
@@ -50,7 +50,7 @@ const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
  * `types/` add the types of the tables.
  */
 export class ReadableStore {
-  readonly #parts: StoreParts;
+  readonly #parts: FullParts;
   readonly #project: ReadableStoreParts['project'];
   readonly #close: ReadableStoreParts['close'];
 
@@ -270,7 +270,7 @@ export class ReadableStore {
   }
 
   /** The histograms behind the durations in `stats`. They tell their listeners of each duration. */
-  [HISTOGRAMS](): Pick<StoreParts['writes'], 'durations' | 'syncs'> {
+  [HISTOGRAMS](): Pick<FullParts['writes'], 'durations' | 'syncs'> {
     return this.#parts.writes;
   }
 

@@ -1,4 +1,5 @@
 import { currentSchema } from '../codecs/evolution/current-schema.js';
+import type { ReplacementState } from '../features/snapshots/read-state.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { Engine } from '../projections/tables/engine.js';
 import { inSlices } from '../platform/time-slices.js';
@@ -8,26 +9,25 @@ import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../features/snapsho
 import type { AnyBatch } from '../log/batch.js';
 import { platform } from '../platform/platform.js';
 import { FOREIGN_ERASURE } from '../features/erasure/erasure-plan.js';
-import type { StoreParts } from './full-parts.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { rebuildOutdated } from '../features/projections/build/offline-build.js';
+import type { FullParts } from './full-parts.js';
 import type { RestoreOptions } from './types/options.js';
 import { streamPrefixesIn, withoutUnknownProjections } from '../txn/metadata/reserved-sequences.js';
 import { DependencyRecord } from '../features/projections/build/dependency-record.js';
 import { refuseOutdated } from '../features/projections/build/projection-versions.js';
 import { adoptProjections } from '../features/projections/build/stored-projections.js';
-import type { MetadataStart } from '../txn/metadata/store-metadata.js';
 import { approximateBytes } from '../features/encoding/stored-batches.js';
 
 /** A snapshot that is being restored into a store. */
 export class SnapshotRestore {
-  readonly #parts: StoreParts;
+  readonly #parts: FullParts;
   readonly #image: VerifiedSnapshotFile;
   readonly #options: RestoreOptions;
   #loaded: LoadedState | undefined;
 
   private constructor(
-    parts: StoreParts,
+    parts: FullParts,
     image: VerifiedSnapshotFile,
     loaded: LoadedState | undefined,
     options: RestoreOptions,
@@ -44,7 +44,7 @@ export class SnapshotRestore {
    * @param canBuild true if the store supports `projections: 'build'`, which a durable log does not
    */
   static async prepare(
-    parts: StoreParts,
+    parts: FullParts,
     given: Uint8Array | VerifiedSnapshot,
     options: RestoreOptions,
     canBuild = false,
@@ -117,7 +117,7 @@ export class SnapshotRestore {
 
 /** An empty engine with the store's current schema, and the options for loading a snapshot into it. */
 function createLoadTarget(
-  { engine: present, settings }: StoreParts,
+  { engine: present, settings }: FullParts,
   options: RestoreOptions,
 ): { readonly engine: Engine; readonly plan: LoadPlan } {
   const { development, filterRows, stateHash } = settings;
@@ -128,7 +128,7 @@ function createLoadTarget(
 }
 
 /** Refuses a state with streams that the store would lose, or without its upgrades, which run only when it opens. */
-function checkState(loaded: LoadedState, { settings, transactionParts }: StoreParts): void {
+function checkState(loaded: LoadedState, { settings, transactionParts }: FullParts): void {
   transactionParts.streamState.checkOption(streamPrefixesIn(loaded.sequences));
   const advice =
     'create a store from it with the option `snapshot`, which runs the upgrade, and restore a snapshot of that store';
@@ -142,7 +142,7 @@ function checkState(loaded: LoadedState, { settings, transactionParts }: StorePa
 async function updateProjections(
   loaded: LoadedState,
   image: VerifiedSnapshotFile,
-  parts: StoreParts,
+  parts: FullParts,
   options: RestoreOptions,
 ): Promise<void> {
   const { projector, settings } = parts;
@@ -159,12 +159,12 @@ async function updateProjections(
 }
 
 /** Compares with the projections at the head of the log, because a restore discards pending batches. */
-function checkProjectionVersions({ head, sequences }: LoadedState, { projector, log }: StoreParts): void {
+function checkProjectionVersions({ head, sequences }: LoadedState, { projector, log }: FullParts): void {
   if (head > 0) refuseOutdated(projector?.definitionsAt(log.head) ?? [], sequences);
 }
 
 /** Refuses a state that was loaded before a projection was rebuilt with the same version and other options. */
-function checkProjectionOptions({ head, sequences }: LoadedState, { projector, log, settings }: StoreParts): void {
+function checkProjectionOptions({ head, sequences }: LoadedState, { projector, log, settings }: FullParts): void {
   if (head === 0 || settings.isReadOnly) return;
   for (const definition of projector?.definitionsAt(log.head) ?? []) {
     if (new DependencyRecord(definition, settings).changeSince(sequences) === undefined) continue;
@@ -179,14 +179,12 @@ function checkLineage(lineage: unknown): string {
   throw new MemoirError('OptionInvalid', `lineage must return a non-empty string, got ${show(lineage)}`);
 }
 
-export type ReplacementState = Pick<LoadedState, 'engine' | 'head' | 'at'> & MetadataStart;
-
 /**
  * Replaces the state of a store, and notifies its subscribers.
  *
  * @param isReplaced true if batches that were read may have been replaced by others, even if the lineage is the same
  */
-export function replaceState(parts: StoreParts, state: ReplacementState, lineage: string, isReplaced = false): void {
+export function replaceState(parts: FullParts, state: ReplacementState, lineage: string, isReplaced = false): void {
   replaceContent(parts, state, () => {
     parts.log.reset(lineage, { head: state.head, lastAt: state.at }, isReplaced);
     parts.retention.reset();
@@ -197,7 +195,7 @@ export function replaceState(parts: StoreParts, state: ReplacementState, lineage
  * Replaces the state of a store by the same one without the values that another process has erased, and its batches by
  * `history`, which ends at the present head. Streams go on.
  */
-export function replaceHistory(parts: StoreParts, state: ReplacementState, history: readonly AnyBatch[]): void {
+export function replaceHistory(parts: FullParts, state: ReplacementState, history: readonly AnyBatch[]): void {
   const end = parts.erasures.begin(FOREIGN_ERASURE);
   replaceContent(parts, state, () => {
     const { log, retention, engine } = parts;
@@ -213,7 +211,7 @@ export function replaceHistory(parts: StoreParts, state: ReplacementState, histo
   end(true);
 }
 
-function replaceContent(parts: StoreParts, state: ReplacementState, replaceLog: () => void): void {
+function replaceContent(parts: FullParts, state: ReplacementState, replaceLog: () => void): void {
   const { transactions, engine, log, retention, allMetadata, feed, projector, gaps } = parts;
   transactions.checkNotNested();
   projector?.goBack(log.head);

@@ -17,27 +17,27 @@ import { SlicedRead } from '../features/past-states/sliced-read.js';
 import { ProjectionRebuilder } from '../features/projections/projection-rebuilder.js';
 import { eraseRow } from '../features/erasure/erase-row.js';
 import { refusedError } from '../features/erasure/erasure-log.js';
+import type { FullParts } from './full-parts.js';
 import { ReadableStore, type ReadableStoreParts } from './readable-store.js';
-import type { AddIndexOptions } from '../features/schema-changes/schema-changes.js';
+import { SchemaChanges, type AddIndexOptions } from '../features/schema-changes/schema-changes.js';
 import { insertStoredRows, storedRows } from '../features/schema-changes/stored-rows.js';
-import type { StoreParts } from './full-parts.js';
 import type { StoreEffects } from '../features/effects/control-types.js';
 import type { RestoreOptions } from './types/options.js';
 import type { RebuildOptions } from '../features/projections/rebuild-types.js';
 import { ExpiryTimer } from '../features/expiry/expiry-timer.js';
-import type { StoreWriter } from '../store/store-writer.js';
+import type { FullWriter } from './writers/full-writer.js';
 
 export interface WritableStoreParts extends Omit<ReadableStoreParts, 'close'> {
   /** How the store commits. */
-  readonly writer: StoreWriter;
+  readonly writer: FullWriter;
   /** Undefined if it has none. */
   readonly effects: OutboxProcessor | undefined;
 }
 
 /** A store that transactions can write to, in memory or in a log. */
 export class WritableStore extends ReadableStore {
-  readonly #parts: StoreParts;
-  readonly #writer: StoreWriter;
+  readonly #parts: FullParts;
+  readonly #writer: FullWriter;
   readonly #effects: OutboxProcessor | undefined;
   #asyncTransactions: AsyncTransactionRunner | undefined;
   /** Undefined if no rows expire. */
@@ -132,18 +132,18 @@ export class WritableStore extends ReadableStore {
   }
 
   async addIndex(table: string, name: string, spec: unknown, options: AddIndexOptions = {}): Promise<this> {
-    await this.#parts.schema.addIndex(table, name, spec, options);
+    await new SchemaChanges(this.#parts).addIndex(table, name, spec, options);
     return this;
   }
 
   dropIndex(table: string, name: string): this {
-    this.#parts.schema.dropIndex(table, name);
+    new SchemaChanges(this.#parts).dropIndex(table, name);
     return this;
   }
 
   addTable(name: string, definition: Table): this {
     const rows = storedRows(this.#parts, name, definition);
-    this.#parts.schema.addTable(name, definition, rows);
+    new SchemaChanges(this.#parts).addTable(name, definition, rows);
     insertStoredRows(this.#parts, this.#writer, name, rows);
     this.#startExpiryTimer();
     return this;

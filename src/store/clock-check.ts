@@ -1,7 +1,7 @@
 import { MemoirError, show } from '../platform/errors.js';
 import type { AnyBatch } from '../log/batch.js';
 import type { Listener } from '../log/memory/feed.js';
-import type { StoreParts } from '../full-store/full-parts.js';
+import type { StoreParts } from './store-parts.js';
 
 const HOUR_MS = 3_600_000;
 

@@ -6,8 +6,8 @@ import type { Pacer } from '../platform/pacer.js';
 import type { Steps } from '../platform/steps.js';
 import { historyOf, type AnyRowChange } from '../projections/history/row-history.js';
 import { diff } from '../projections/tables/diff.js';
-import type { StoreParts } from '../full-store/full-parts.js';
 import type { AnyStepsRange } from '../features/past-states/steps.js';
+import type { StoreParts } from './store-parts.js';
 
 /** Implements `diff` and `diffAsync`. */
 export function* readDiff(

@@ -1,8 +1,5 @@
 import type { AnyBatch } from '../log/batch.js';
-import type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../txn/transaction-runner.js';
-import type { ErasureLog } from '../features/erasure/erasure-log.js';
-import type { RestoreOptions } from '../full-store/types/options.js';
 
 /** How a store commits: in memory at once, or to a log outside the process. */
 export interface StoreWriter {
@@ -28,9 +25,5 @@ export interface StoreWriter {
   commit<A>(append: () => A): A | Promise<A>;
   /** Reads the batches from the first one to `last` where the log outside the process still has them all. */
   readOlder(last: number): AsyncIterable<AnyBatch> | undefined;
-  /** Undefined if batches cannot be changed. */
-  readonly erasureLog?: ErasureLog | undefined;
-  /** Replaces the store's state, and that of its log, by a snapshot. */
-  restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions): Promise<void>;
   close(): void | Promise<void>;
 }

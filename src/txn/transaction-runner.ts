@@ -24,7 +24,7 @@ import type { StreamState } from '../features/events/stream-state/stream-state.j
 import { rowsOf } from '../features/events/stream-state/stream-tables.js';
 import type { Projector } from '../features/projections/projector.js';
 import type { Committer } from './commit/committer.js';
-import type { Erasures } from '../features/erasure/erasures.js';
+import type { Erasures } from '../log/erasures.js';
 import type { Expirer } from '../features/expiry/expirer.js';
 import { quotaError } from '../features/quotas/quota-error.js';
 import { deferredError } from '../features/references/check-references.js';

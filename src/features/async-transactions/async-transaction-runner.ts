@@ -8,7 +8,7 @@ import { LogMoved } from '../../log/blocks/block.js';
 import type { Feed } from '../../log/memory/feed.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
 import type { Position } from '../../log/position.js';
-import type { ErasuresSince } from '../erasure/erasures.js';
+import type { ErasuresSince } from '../../log/erasures.js';
 import { seededRandom } from '../../txn/seeded-random.js';
 import type {
   AnyBody,

@@ -4,8 +4,8 @@ import type { ConsumerPosition, PositionStore, ReadableLog } from '../../log/byt
 import type { Marker } from '../../log/streams/cursor.js';
 import type { PositionTracker } from '../../log/streams/stream-iterator.js';
 import type { AnyStreamOptions } from '../../log/streams/streams.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
-import { limitOrDefault } from '../../full-store/full-settings.js';
+import type { StoreParts } from '../../store/store-parts.js';
+import { limitOrDefault } from '../../store/store-settings.js';
 import { NamedConsumer, type HoldLimit } from './named-consumer.js';
 import { PositionSaver } from './position-saver.js';
 

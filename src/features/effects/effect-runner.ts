@@ -6,7 +6,7 @@ import { refusePromise } from '../../platform/promises.js';
 import type { AnyEvent } from '../../log/batch.js';
 import type { EffectDefinition } from './effect.js';
 import { storedEvent } from './stored-event.js';
-import type { Erasures, ErasuresSince } from '../erasure/erasures.js';
+import type { Erasures, ErasuresSince } from '../../log/erasures.js';
 import { seededRandom } from '../../txn/seeded-random.js';
 import type { DeliveryQueue, QueuedDelivery } from './delivery-queue.js';
 import type { DeliveryRecorder } from './delivery-recorder.js';

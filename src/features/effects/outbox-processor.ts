@@ -4,10 +4,10 @@ import { settlesWithin } from '../../platform/settles-within.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { erasesOf } from '../../txn/metadata/erases.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import { DeliveryRecorder } from './delivery-recorder.js';
 import { EffectRunner } from './effect-runner.js';
+import type { EffectParts } from './effects-feature.js';
 import { OutboxControl } from './outbox-control.js';
 import type { OutboxReader } from './outbox-reader.js';
 import { OutboxWriter } from './outbox-writer.js';
@@ -32,7 +32,7 @@ interface Effect {
 /** Runs the effects of a store. */
 export class OutboxProcessor implements Listener {
   readonly control: OutboxControl;
-  readonly #parts: StoreParts;
+  readonly #parts: EffectParts;
   readonly #reader: OutboxReader;
   readonly #effects: readonly Effect[];
   /** Only if several processes write to the log. */
@@ -43,7 +43,7 @@ export class OutboxProcessor implements Listener {
   /** Called when a delivery ends, and when the outbox has changed. */
   #waiting = new Set<() => void>();
 
-  constructor(parts: StoreParts, reader: OutboxReader, storeWriter: Pick<StoreWriter, 'commit'>) {
+  constructor(parts: EffectParts, reader: OutboxReader, storeWriter: Pick<StoreWriter, 'commit'>) {
     this.#parts = parts;
     this.#reader = reader;
     const { erasures } = parts;

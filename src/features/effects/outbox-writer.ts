@@ -1,14 +1,14 @@
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import type { StoreWriter } from '../../store/store-writer.js';
+import type { EffectParts } from './effects-feature.js';
 
 /** Commits changes of the outbox, which transactions of users cannot write. */
 export class OutboxWriter {
-  readonly #parts: Pick<StoreParts, 'transactions'>;
+  readonly #parts: Pick<EffectParts, 'transactions'>;
   readonly #writer: Pick<StoreWriter, 'commit'>;
 
-  constructor(parts: Pick<StoreParts, 'transactions'>, writer: Pick<StoreWriter, 'commit'>) {
+  constructor(parts: Pick<EffectParts, 'transactions'>, writer: Pick<StoreWriter, 'commit'>) {
     this.#parts = parts;
     this.#writer = writer;
   }

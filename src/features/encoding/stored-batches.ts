@@ -1,22 +1,18 @@
-import { isWritten } from '../../codecs/bytes/avro-container.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
-import { freezePlain, sizeOf } from '../../codecs/values/plain-data.js';
+import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import { migratingReaders } from '../../codecs/evolution/schema-readers.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { migratingReaders } from '../../codecs/evolution/schema-readers.js';
-import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { readSchema, schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
-import { MemoirError } from '../../platform/errors.js';
+import { freezePlain, sizeOf } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
+import type { Entry, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { BatchDecoder, type UnknownDataSink } from '../../log/format/batch-coder.js';
-import type { ByteLog, Entry, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
-import { EncodedBatch } from './encoded-batch.js';
-import type { Engine } from '../../projections/tables/engine.js';
-import { LoadedState } from '../snapshots/snapshot-loader.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
 import type { Scheduler } from '../../platform/time-slices.js';
-
-/** Length of a time slice of recovery, in ms. */
-const SLICE_MS = 8;
+import { EncodedBatch } from './encoded-batch.js';
+import type { EncodingParts } from './encoding-feature.js';
 
 export interface LogReadOptions {
   readonly durableLog: ReadableLog;
@@ -33,84 +29,15 @@ export interface LogReadOptions {
   readonly onSchema?: (written: StoreSchema, from: number) => void;
 }
 
-/**
- * Deletes snapshots of batches that the log has lost. New batches get the same offsets, and the snapshots would not
- * match them.
- */
-export async function dropSnapshotsAfterHead({ shelf, head }: ByteLog): Promise<void> {
-  if ((await shelf.list()).some((offset) => offset > head)) await shelf.dropAfter(head);
-}
-
-/**
- * Loads the newest intact snapshot of a log. Damaged ones are reported and skipped. If an intact one is found, or the
- * log still has its first batch, the damaged ones are set aside (if the log is open for writing), so that they do not
- * count as fallbacks.
- *
- * @param createEngine returns an empty engine to load into
- * @returns undefined if there is none and the log has all batches
- * @throws `Damaged` if there is none and the log lacks its first batches
- */
-export async function loadNewestSnapshot(
-  parts: LogReadOptions,
-  createEngine: () => Engine,
-): Promise<LoadedState | undefined> {
-  const { durableLog, codec, onError } = parts;
-  const damaged: number[] = [];
-  let last: MemoirError | undefined;
-  for (const offset of await durableLog.shelf.list()) {
-    // Skips a snapshot if batches between it and the start of the log are missing.
-    if (offset > durableLog.head || offset < durableLog.floor - 1) continue;
-    let bytes: Uint8Array | undefined;
-    try {
-      bytes = await durableLog.shelf.open(offset);
-      const plan = { ...parts, sliceMs: SLICE_MS, isOwn: true };
-      const { image, loaded } = await LoadedState.verified(bytes, { codec, sliceMs: SLICE_MS }, createEngine(), plan);
-      await setDamagedAside(durableLog, damaged);
-      parts.onSchema?.(image.schema, 0);
-      loaded.snapshotBytes = bytes.length;
-      return loaded;
-    } catch (error) {
-      last = snapshotError(error, offset, durableLog.shelf, bytes);
-      onError(last);
-      if (last.code === 'Damaged') damaged.push(offset);
-    }
-  }
-  if (durableLog.floor === 1) {
-    await setDamagedAside(durableLog, damaged);
-    return undefined;
-  }
-  throw new MemoirError(
-    'Damaged',
-    `the log starts at offset ${durableLog.floor}, and no intact snapshot has the state before it: ` +
-      'restore one from a backup',
-    { floor: durableLog.floor, head: durableLog.head, ...(last !== undefined && { cause: last }) },
-  );
-}
-
-/**
- * The error for a snapshot that cannot be loaded, with its path. A file with an intact header is not damaged: a newer
- * version of memoir or another codec wrote it. @throws the given error if it is not about the snapshot
- */
-function snapshotError(
-  error: unknown,
-  offset: number,
-  { pathOf }: ReadableLog['shelf'],
-  bytes: Uint8Array | undefined,
-): MemoirError {
-  if (!(error instanceof MemoirError) || (error.code !== 'Damaged' && error.code !== 'FormatUnknown')) throw error;
-  const isDamaged = error.code === 'Damaged' || bytes === undefined || !isWritten(bytes);
-  const file = error.file ?? pathOf?.(offset);
-  const name = file ?? `the snapshot at offset ${offset}`;
-  return new MemoirError(isDamaged ? 'Damaged' : 'FormatUnknown', `${name} cannot be loaded: ${error.message}`, {
-    ...(file !== undefined && { file }),
-    ...(isDamaged && { byte: error.byte ?? 0 }),
-    offset,
-    cause: error,
-  });
-}
-
-async function setDamagedAside({ shelf }: ReadableLog, damaged: readonly number[]): Promise<void> {
-  for (const offset of damaged) await shelf.setAside?.(offset);
+/** @param unknown receives what the log has of tables and event types that are not defined */
+export function logReadOptions(
+  settings: EncodingParts['settings'],
+  durableLog: ReadableLog,
+  today: CurrentSchema,
+  unknown: UnknownDataSink,
+): LogReadOptions {
+  const { codec, development, onError, stateHash } = settings;
+  return { durableLog, codec, development, stateHash, onError, today, scheduler: platform, unknown };
 }
 
 /**

@@ -2,7 +2,7 @@ import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
+import type { ErasureParts } from './erasure-parts.js';
 
 /** Checks data whose old texts were replaced. */
 export interface ReplacementCheck {
@@ -14,7 +14,7 @@ export interface ReplacementCheck {
  * Throws if data no longer fit their codec: replicas and folds rely on it. Data that did not fit it before are from an
  * older definition. @throws `EventInvalid`, `RowInvalid`
  */
-export function checkReplacements({ engine, settings }: Pick<StoreParts, 'engine' | 'settings'>): ReplacementCheck {
+export function checkReplacements({ engine, settings }: Pick<ErasureParts, 'engine' | 'settings'>): ReplacementCheck {
   return {
     event(type, before, after) {
       if (isBroken(settings.events.get(type), before, after))

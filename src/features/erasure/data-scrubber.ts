@@ -1,6 +1,6 @@
 import type { EventDefinition } from '../events/event.js';
 import type { AnyEvent, Meta } from '../../log/batch.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
+import type { ErasureParts } from './erasure-parts.js';
 import type { ErasureDoubt } from './erasure-types.js';
 import type { ReplacementCheck } from './check-replacements.js';
 import { DeclaredFields } from './declared-fields.js';
@@ -20,7 +20,7 @@ export interface Origin {
 type Place = Pick<ErasureDoubt, 'offset' | 'place' | 'event'>;
 
 export interface DataScrubberParts {
-  readonly settings: Pick<StoreParts['settings'], 'events' | 'personalMeta'>;
+  readonly settings: Pick<ErasureParts['settings'], 'events' | 'personalMeta'>;
   readonly patches: RowPatches;
   readonly findings: Findings;
 }

@@ -1,17 +1,17 @@
 import type { EventDefinition } from '../events/event.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { ErasureParts } from './erasure-parts.js';
 import type { PersonalRule } from './personal-fields.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { getOwn } from '../../codecs/values/plain-data.js';
 import type { AnyEvent, Meta } from '../../log/batch.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
 import { presentData } from '../effects/stored-event.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import type { FieldValue, RowPatch } from './erasure-plan.js';
 import { ERASED_TEXT } from './old-texts.js';
 import { withFields, type RowPatches } from './row-patches.js';
 
-type Declarations = Pick<StoreParts['settings'], 'events' | 'personalMeta'>;
+type Declarations = Pick<ErasureParts['settings'], 'events' | 'personalMeta'>;
 
 /** All declarations of personal fields in a store. */
 export function allRules({ events, personalMeta }: Declarations): readonly PersonalRule[] {
@@ -22,7 +22,7 @@ export function allRules({ events, personalMeta }: Declarations): readonly Perso
 }
 
 /** A wrong name in a declaration would leave personal data where they are. @throws `DefinitionInvalid` */
-export function checkRules({ settings, engine }: StoreParts): void {
+export function checkRules({ settings, engine }: ErasureParts): void {
   for (const { path, table, keyFields, from } of allRules(settings)) {
     const definition = engine.tables.get(table)?.definition;
     if (definition === undefined) throw invalid(`${path}.table`, `the store has no table ${show(table)}`);

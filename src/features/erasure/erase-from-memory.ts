@@ -2,8 +2,8 @@ import { freezePlain } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
 import { erasesOf } from '../../txn/metadata/erases.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import { streamIndexOf } from '../events/stream-index.js';
+import type { ErasureParts } from './erasure-parts.js';
 import type { ErasurePlan, StoreErasure } from './erasure-plan.js';
 import { Scrubber } from './scrubber.js';
 
@@ -23,7 +23,7 @@ export function erasureOf(scrubbers: readonly Scrubber[]): StoreErasure {
  *
  * @param offset the batch that has erased them from the present state
  */
-export function* eraseFromMemory(parts: StoreParts, scrubber: Scrubber, offset: number): Generator<undefined> {
+export function* eraseFromMemory(parts: ErasureParts, scrubber: Scrubber, offset: number): Generator<undefined> {
   const { log, retention, reconstruction, allMetadata, settings } = parts;
   const batch = (old: AnyBatch): AnyBatch => {
     const changed = scrubber.batch(old);
@@ -43,7 +43,7 @@ export function* eraseFromMemory(parts: StoreParts, scrubber: Scrubber, offset: 
 }
 
 /** Applies a batch to a replica. If it is that of an erasure, erases the same values there. @throws `LineageChanged` */
-export function applyToReplica(parts: StoreParts, batch: AnyBatch, apply: () => void): void {
+export function applyToReplica(parts: ErasureParts, batch: AnyBatch, apply: () => void): void {
   const plan = erasesOf(batch)?.old as ErasurePlan | undefined;
   if (plan === undefined) {
     refuseMissedErasure(parts, batch);
@@ -63,7 +63,7 @@ export function applyToReplica(parts: StoreParts, batch: AnyBatch, apply: () => 
  * Throws if a replica still has a row that the batch erases. The batch names the row only while it is new, so a replica
  * that gets it later cannot know which one it is.
  */
-function refuseMissedErasure({ engine, log }: StoreParts, batch: AnyBatch): void {
+function refuseMissedErasure({ engine, log }: ErasureParts, batch: AnyBatch): void {
   const erases = erasesOf(batch);
   if (erases === undefined) return;
   for (const [name, rows] of Object.entries({ ...erases.others, [erases.table]: erases.rows })) {

@@ -4,7 +4,7 @@ import type { LogRewrite, RewrittenFiles } from '../../log/byte-log.js';
 import { handOutBatch } from '../../log/hand-out.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
+import type { ErasureParts } from './erasure-parts.js';
 import type { ErasureReceipt } from './erasure-types.js';
 import { eraseFromMemory, erasureOf } from './erase-from-memory.js';
 import { NO_FILES, type ErasureLog } from './erasure-log.js';
@@ -32,7 +32,7 @@ const NOT_REACHED = [
 
 /** Implements `erase`. */
 export async function eraseRow(
-  parts: StoreParts,
+  parts: ErasureParts,
   erasureLog: ErasureLog,
   target: unknown,
   options: unknown,
@@ -117,7 +117,7 @@ interface Committed {
 }
 
 async function commit(
-  { erasures }: StoreParts,
+  { erasures }: ErasureParts,
   prepared: PreparedErasure,
   erasureLog: ErasureLog,
   rewrite: LogRewrite | undefined,

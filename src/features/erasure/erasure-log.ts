@@ -4,10 +4,9 @@ import type { ByteLog, Entry, LogRewrite, RewrittenFiles, WrittenSchema } from '
 import { offsetOfBody } from '../../log/format/frame.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
-import { decodeBatches } from '../encoding/stored-batches.js';
-import { logReadOptions } from '../../full-store/recovery/recover-store.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
+import { decodeBatches, logReadOptions } from '../encoding/stored-batches.js';
 import { entrySearch, type ByteSearch } from './byte-search.js';
+import type { ErasureParts } from './erasure-parts.js';
 import { batchesInMemory, forEachInSlices, type BatchSource } from './history.js';
 import { StoredLogChange, type StoredErasure } from './stored-log-change.js';
 
@@ -30,7 +29,7 @@ export interface ErasureLog extends BatchSource {
 export const NO_FILES: RewrittenFiles = { rewritten: [], removed: [] };
 
 /** For a store in memory. @param alone see `ErasureLog` */
-export function memoryErasureLog(parts: StoreParts, alone: ErasureLog['alone']): ErasureLog {
+export function memoryErasureLog(parts: ErasureParts, alone: ErasureLog['alone']): ErasureLog {
   return {
     ...batchesInMemory(parts),
     alone,
@@ -123,7 +122,7 @@ export class AppendedLog implements Pick<ByteLog, 'caps' | 'append'> {
 
 /** For a store with a durable log. @param commit see `StoreWriter` */
 export function durableErasureLog(
-  parts: StoreParts,
+  parts: ErasureParts,
   durableLog: ByteLog,
   appended: AppendedLog,
   { alone, commit }: Pick<ErasureLog, 'alone'> & { readonly commit: (append: () => AnyBatch) => Promise<AnyBatch> },

@@ -5,15 +5,15 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { ProjectionDefinition } from '../projections/definition/projection.js';
 import type { Engine } from '../../projections/tables/engine.js';
-import type { ErasuresSince } from './erasures.js';
+import type { ErasuresSince } from '../../log/erasures.js';
 import type { Revision } from '../projections/build/standalone-projection.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import { canBuild } from '../projections/new-build.js';
 import type { OlderBatches } from '../projections/refolded-batches.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import { eraseCopies } from './erase-copies.js';
 import { eraseFromMemory, erasureOf } from './erase-from-memory.js';
+import type { ErasureParts } from './erasure-parts.js';
 import { rowId, type CommittedPlan, type RowPatch, type StoreErasure } from './erasure-plan.js';
 import { batchesInMemory, forEachInSlices, History } from './history.js';
 import { Refold } from './refold.js';
@@ -22,10 +22,10 @@ import { Scrubber } from './scrubber.js';
 
 export interface FollowerParts {
   /** The store that is followed. */
-  readonly source: StoreParts;
+  readonly source: ErasureParts;
   readonly older: OlderBatches | undefined;
   /** The store that has the projection's tables. */
-  readonly parts: StoreParts;
+  readonly parts: ErasureParts;
   readonly definition: () => ProjectionDefinition;
 }
 
@@ -36,10 +36,10 @@ export interface Correction extends Revision {
 }
 
 /** By store, the projections that follow it. */
-const followers = new WeakMap<StoreParts, Set<FollowerParts>>();
+const followers = new WeakMap<ErasureParts, Set<FollowerParts>>();
 
 /** The names of the projections that follow a store, and cannot be folded again. */
-export function searchedFollowers(source: StoreParts): readonly string[] {
+export function searchedFollowers(source: ErasureParts): readonly string[] {
   const searched = [...(followers.get(source) ?? [])].filter((one) => !canBuild(source, one.older, one.definition()));
   return searched.map(({ definition }) => definition().name);
 }
@@ -174,7 +174,7 @@ export class FollowerErasures {
 }
 
 /** The store that is followed may have other tables with the names of the projection's. */
-function scrubberFor({ plan, offset }: CommittedPlan, parts: StoreParts, { tables }: ProjectionDefinition): Scrubber {
+function scrubberFor({ plan, offset }: CommittedPlan, parts: ErasureParts, { tables }: ProjectionDefinition): Scrubber {
   const [target, ...others] = plan.patches;
   const patches: [RowPatch, ...RowPatch[]] = [
     tables.has(target.table) ? { ...target, table: '' } : target,
@@ -190,7 +190,7 @@ function rowScrubber(scrubbers: readonly Scrubber[]) {
 }
 
 /** Replaces all tables by those that were folded again, before the batch is folded. */
-function replacement(refold: Refold, scrubbers: readonly Scrubber[], { incomplete, log }: StoreParts): Correction {
+function replacement(refold: Refold, scrubbers: readonly Scrubber[], { incomplete, log }: ErasureParts): Correction {
   return {
     before(tx, batch) {
       refold.replaceTables(tx, refold.tables);

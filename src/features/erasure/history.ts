@@ -3,8 +3,8 @@ import type { AnyBatch } from '../../log/batch.js';
 import { platform } from '../../platform/platform.js';
 import { isThenable } from '../../platform/promises.js';
 import { TimeSlice } from '../../platform/time-slices.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import { EVERYTHING, type ByteSearch } from './byte-search.js';
+import type { ErasureParts } from './erasure-parts.js';
 import { keyId } from './erasure-plan.js';
 
 /** Length of a time slice, in ms. */
@@ -19,7 +19,7 @@ export interface BatchSource {
 }
 
 /** The batches that a store has in memory. */
-export function batchesInMemory({ log }: StoreParts): BatchSource {
+export function batchesInMemory({ log }: ErasureParts): BatchSource {
   return {
     floor: () => log.floor,
     *batches(from, to, isWanted) {
@@ -52,12 +52,12 @@ export class History {
   readonly floor: number;
   readonly head: number;
   readonly tables: readonly string[];
-  readonly #parts: StoreParts;
+  readonly #parts: ErasureParts;
   readonly #source: BatchSource;
-  readonly #view: ReturnType<StoreParts['views']['open']>;
+  readonly #view: ReturnType<ErasureParts['views']['open']>;
   readonly #release: () => void;
 
-  constructor(parts: StoreParts, source: BatchSource) {
+  constructor(parts: ErasureParts, source: BatchSource) {
     const { log, views, retention } = parts;
     this.floor = source.floor();
     this.head = log.head;

@@ -4,8 +4,8 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { AnyChange, Meta } from '../../log/batch.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import { checkRules } from './declared-fields.js';
+import type { ErasureParts } from './erasure-parts.js';
 import type { ErasurePlan, FieldValue, RowPatch } from './erasure-plan.js';
 import type { ErasedValues, OldTexts } from './old-texts.js';
 
@@ -16,14 +16,14 @@ export interface ErasureRequest extends ErasedValues {
 }
 
 /** @throws `OptionInvalid`, `KeyInvalid`, `MetaInvalid`, `DefinitionInvalid` */
-export function checkErasure(parts: StoreParts, target: unknown, options: unknown): ErasureRequest {
+export function checkErasure(parts: ErasureParts, target: unknown, options: unknown): ErasureRequest {
   checkOptions('the row to erase', target, ['table', 'key']);
   checkOptions('erase', options, ['fields', 'texts', 'meta', 'dryRun']);
   const { table: name, key } = target as { readonly table?: unknown; readonly key?: unknown };
   const { fields, texts, meta, dryRun = false } = options as Readonly<Record<string, unknown>>;
   const table = parts.engine.tables.get(name as string);
   if (table === undefined) throw new MemoirError('OptionInvalid', `the store has no table ${show(name)}`);
-  if (isDerivedIn(parts)(table.name))
+  if (parts.settings.derivedTables.has(table.name))
     throw new MemoirError(
       'OptionInvalid',
       `the store writes ${table.name} itself: erase the row that its rows are made from, and pass texts that only ` +
@@ -52,12 +52,6 @@ export function checkErasure(parts: StoreParts, target: unknown, options: unknow
   };
 }
 
-/** Whether the store writes a table itself: those of projections and streams, and what effects have to do. */
-function isDerivedIn({ projector, settings }: Pick<StoreParts, 'projector' | 'settings'>) {
-  return (table: string): boolean =>
-    projector?.definitions.some(({ tables }) => tables.has(table)) === true || settings.internalTables.has(table);
-}
-
 /** The statement of an erasure. A row that no longer exists can still have a history. */
 export function writeErasure(tx: OpenTransaction, { table, key, fields }: ErasureRequest): void {
   if (fields === undefined) tx.writer(table.name).delete(key);
@@ -65,7 +59,7 @@ export function writeErasure(tx: OpenTransaction, { table, key, fields }: Erasur
 }
 
 /** What that statement would change now. @throws the errors of `transact` */
-export function statementChanges(parts: StoreParts, request: ErasureRequest): readonly AnyChange[] {
+export function statementChanges(parts: ErasureParts, request: ErasureRequest): readonly AnyChange[] {
   const body = (tx: PublicTransaction): void => writeErasure(PublicTransaction.openOf(tx), request);
   // Rows that have expired by now have nothing to do with the erased one.
   const { changes, violations } = parts.transactionParts.expirer.pauseDuring(() =>
@@ -85,7 +79,7 @@ export interface PlanInput {
 }
 
 /** Finds out what an erasure would change now, without changing anything. @throws the errors of `transact` */
-export function planErasure(parts: StoreParts, request: ErasureRequest, input: PlanInput): ErasurePlan {
+export function planErasure(parts: ErasureParts, request: ErasureRequest, input: PlanInput): ErasurePlan {
   const { texts, patches, searched } = input;
   const { table, key } = request;
   const changes = statementChanges(parts, request);

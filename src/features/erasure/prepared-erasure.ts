@@ -6,10 +6,10 @@ import { deferredError } from '../references/check-references.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { quotaError } from '../quotas/quota-error.js';
 import { changeOf } from '../../txn/writes/row-change.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import { byteSearch, rowSearch } from './byte-search.js';
 import { checkReplacements } from './check-replacements.js';
 import { eraseCopies } from './erase-copies.js';
+import type { ErasureParts } from './erasure-parts.js';
 import type { ErasurePlan } from './erasure-plan.js';
 import { EVENT_COPIES } from './event-copies.js';
 import { forEachInSlices, type History } from './history.js';
@@ -21,7 +21,7 @@ import { correctingChanges } from './row-patches.js';
 import { Scrubber } from './scrubber.js';
 
 export interface ErasureAttempt {
-  readonly parts: StoreParts;
+  readonly parts: ErasureParts;
   readonly request: ErasureRequest;
   readonly history: History;
   readonly projections: ProjectionCorrections;

@@ -4,8 +4,8 @@ import type { ProjectionDefinition } from '../projections/definition/projection.
 import { applyChange } from '../../projections/tables/apply-batch.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import { eraseCopies } from './erase-copies.js';
+import type { ErasureParts } from './erasure-parts.js';
 import type { History } from './history.js';
 import { Refold } from './refold.js';
 import type { Scrubber } from './scrubber.js';
@@ -18,7 +18,7 @@ type Definitions = readonly ProjectionDefinition[];
  */
 export class ProjectionCorrections {
   readonly searched: Definitions;
-  readonly #parts: StoreParts;
+  readonly #parts: ErasureParts;
   readonly #all: Definitions;
   #refolded: Definitions = [];
   #refold: Refold | undefined;
@@ -26,7 +26,7 @@ export class ProjectionCorrections {
   #last: Pick<AnyBatch, 'offset' | 'id'>;
 
   /** @param failed the projections that an earlier attempt could not fold again */
-  constructor(parts: StoreParts, history: History, failed: ReadonlySet<string>) {
+  constructor(parts: ErasureParts, history: History, failed: ReadonlySet<string>) {
     this.#parts = parts;
     this.#all = parts.projector?.definitions ?? [];
     this.searched = withReaders(

@@ -9,14 +9,14 @@ import { replaceRows } from '../projections/build/table-replacement.js';
 import { Projector } from '../projections/projector.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
+import type { ErasureParts } from './erasure-parts.js';
 import { rowId, type RowPatch } from './erasure-plan.js';
 import { forEachInSlices, type History, type RowsByTable } from './history.js';
 import type { Scrubber } from './scrubber.js';
 
 export interface RefoldParts {
   /** The store that has the tables of the projections. */
-  readonly parts: StoreParts;
+  readonly parts: ErasureParts;
   /** Sorted so that each comes after those whose tables it reads. */
   readonly definitions: readonly ProjectionDefinition[];
   /** Gets the patches that remove the affected rows. */

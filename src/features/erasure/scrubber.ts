@@ -4,11 +4,11 @@ import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../../log/batch.js';
 import type { ProjectionDefinition } from '../projections/definition/projection.js';
 import { erasesOf } from '../../txn/metadata/erases.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import { byteSearch, EVERYTHING, rowSearch, type ByteSearch } from './byte-search.js';
 import type { ReplacementCheck } from './check-replacements.js';
 import { DataScrubber, type Origin } from './data-scrubber.js';
 import { allRules } from './declared-fields.js';
+import type { ErasureParts } from './erasure-parts.js';
 import { keyId, type CommittedPlan, type ErasurePlan } from './erasure-plan.js';
 import { EVENT_COPIES, scrubbedCopy } from './event-copies.js';
 import { Findings } from './findings.js';
@@ -43,7 +43,7 @@ export class Scrubber {
   /** The tables of projections whose rows are searched for the texts, in the states before an offset. */
   readonly searched: Map<string, number>;
   readonly #plan: ErasurePlan;
-  readonly #tables: StoreParts['engine']['tables'];
+  readonly #tables: ErasureParts['engine']['tables'];
   /** The tables of projections. */
   readonly #folded: ReadonlySet<string>;
   readonly #data: DataScrubber;
@@ -52,7 +52,7 @@ export class Scrubber {
   readonly #hasRules: boolean;
   #search: { readonly patches: number; readonly mayChange: ByteSearch } | undefined;
 
-  constructor(plan: ErasurePlan, { settings, engine }: Pick<StoreParts, 'settings' | 'engine'>) {
+  constructor(plan: ErasurePlan, { settings, engine }: Pick<ErasureParts, 'settings' | 'engine'>) {
     const { findings, patches } = this;
     this.#plan = plan;
     this.#tables = engine.tables;
@@ -66,7 +66,7 @@ export class Scrubber {
     this.#hasRules = allRules(settings).some(({ table }) => patches.hasTable(table));
   }
 
-  static of({ plan, offset }: CommittedPlan, parts: Pick<StoreParts, 'settings' | 'engine'>): Scrubber {
+  static of({ plan, offset }: CommittedPlan, parts: Pick<ErasureParts, 'settings' | 'engine'>): Scrubber {
     const scrubber = new Scrubber(plan, parts);
     scrubber.last = offset;
     return scrubber;

@@ -27,9 +27,9 @@ import { verifySnapshotBytes, type VerifyingSink } from '../../log/format/snapsh
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices } from '../../platform/time-slices.js';
+import { SNAPSHOTS_KEPT } from '../snapshots/newest-snapshot.js';
 import { encodeSnapshot } from '../snapshots/snapshot-encoder.js';
 import { UnknownTables } from '../encoding/unknown-tables.js';
-import { SNAPSHOTS_KEPT } from '../../full-store/archive/checkpoint-spacing.js';
 import { entrySearch } from './byte-search.js';
 import { SLICE_MS } from './history.js';
 import type { Scrubber, StoredNames } from './scrubber.js';

@@ -1,18 +1,18 @@
-import type { RetainedLog } from '../../log/retained-log.js';
-import { messageOf } from '../../platform/error-message.js';
-import { checkOptions, MemoirError, show, type ErrorFields } from '../../platform/errors.js';
-import type { EventDefinition } from './event.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
-import { isStackFull, checkStack } from '../../platform/stack-guard.js';
 import { freezePlain, refuseHiddenData, sizeOf } from '../../codecs/values/plain-data.js';
 import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import type { AnyEvent } from '../../log/batch.js';
+import type { Erasures } from '../../log/erasures.js';
 import { handOutEvent } from '../../log/hand-out.js';
-import { LoggedStream, streamEvent, type AnyStreamEvent } from './event-stream.js';
-import type { Erasures } from '../erasure/erasures.js';
+import type { RetainedLog } from '../../log/retained-log.js';
+import { messageOf } from '../../platform/error-message.js';
+import { checkOptions, MemoirError, show, type ErrorFields } from '../../platform/errors.js';
+import { checkStack, isStackFull } from '../../platform/stack-guard.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { batchTooLarge, type WriteContext } from '../../txn/writes/write-context.js';
+import { LoggedStream, streamEvent, type AnyStreamEvent } from './event-stream.js';
+import type { EventDefinition } from './event.js';
 
 /** The event types of a store, by name. */
 export type EventDefinitions = ReadonlyMap<string, EventDefinition>;

@@ -1,8 +1,8 @@
+import type { FullParts } from '../../full-store/full-parts.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { platform } from '../../platform/platform.js';
 import { isThenable } from '../../platform/promises.js';
 import { seededRandom } from '../../txn/seeded-random.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 
 /**
@@ -19,7 +19,7 @@ const SPREAD_MS = 200;
 
 /** Deletes rows as soon as they expire, while no transaction does. */
 export class ExpiryTimer implements Listener {
-  readonly #parts: StoreParts;
+  readonly #parts: FullParts;
   readonly #writer: StoreWriter;
   readonly #spreadMs: number;
   /** When the timer was set, and when it ends, by the clock of the store. */
@@ -33,7 +33,7 @@ export class ExpiryTimer implements Listener {
   /** Until then, by the same clock, rows that have expired remain. */
   #resumeAt = -Infinity;
 
-  constructor(parts: StoreParts, writer: StoreWriter) {
+  constructor(parts: FullParts, writer: StoreWriter) {
     this.#parts = parts;
     this.#writer = writer;
     this.#spreadMs = writer.checkSequences === undefined ? 0 : SPREAD_MS * seededRandom(platform.lineage())();

@@ -5,9 +5,9 @@ import { TimeSlice } from '../../platform/time-slices.js';
 import type { PinnedState } from '../../projections/queries/view.js';
 import { applyBatch } from '../../projections/tables/apply-batch.js';
 import { Engine } from '../../projections/tables/engine.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import { ConditionSearch, firstWhere, type AnyFirstState, type Condition } from './first-where.js';
+import type { PastStateParts } from './past-states-feature.js';
 import { SlicedRead } from './sliced-read.js';
 
 /** Length of a time slice, in ms. */
@@ -18,7 +18,7 @@ const SLICE_MS = 8;
  * batches, even if the store no longer keeps them in memory.
  */
 export async function firstInLog(
-  parts: StoreParts,
+  parts: PastStateParts,
   writer: Pick<StoreWriter, 'readOlder'>,
   condition: Condition,
 ): Promise<AnyFirstState | undefined> {
@@ -46,7 +46,7 @@ export async function firstInLog(
 
 /** Searches the states from the empty one on, by applying batches to tables beside those of the store. */
 async function searchBatches(
-  { engine }: StoreParts,
+  { engine }: PastStateParts,
   search: ConditionSearch,
   batches: AsyncIterable<AnyBatch>,
 ): Promise<AnyFirstState | undefined> {

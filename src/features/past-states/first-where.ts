@@ -4,10 +4,10 @@ import { offsetOf, type Position } from '../../log/position.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/pacer.js';
 import type { Steps } from '../../platform/steps.js';
+import type { PastStateParts } from './past-states-feature.js';
 import { StateCursor } from './state-cursor.js';
 import { ConflictCheck } from '../../projections/queries/live/conflict-check.js';
 import type { PinnedState } from '../../projections/queries/view.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 
 /** A function of a view. Any truthy result counts, as in `Array.prototype.find`. */
 export type Condition = (view: never) => unknown;
@@ -20,11 +20,11 @@ export interface AnyFirstState {
 
 /** Evaluates a condition on one state after the other, but only where something has changed that it read. */
 export class ConditionSearch {
-  readonly #parts: Pick<StoreParts, 'liveQueries' | 'views'>;
+  readonly #parts: Pick<PastStateParts, 'liveQueries' | 'views'>;
   readonly #condition: Condition;
   #reads: ConflictCheck | undefined;
 
-  constructor(parts: Pick<StoreParts, 'liveQueries' | 'views'>, condition: Condition) {
+  constructor(parts: Pick<PastStateParts, 'liveQueries' | 'views'>, condition: Condition) {
     if (typeof condition !== 'function')
       throw new MemoirError('OptionInvalid', `a condition must be a function of a view, got ${show(condition)}`);
     this.#parts = parts;
@@ -48,7 +48,7 @@ export class ConditionSearch {
 
 /** Finds the first state, from an offset on, for which a condition holds. */
 export function* firstWhere(
-  parts: StoreParts,
+  parts: PastStateParts,
   condition: Condition,
   start: number | Position | undefined,
   pacer: Pacer,

@@ -4,7 +4,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { slicedPacer, type Pacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps, type Steps } from '../../platform/steps.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
+import type { StoreParts } from '../../store/store-parts.js';
 
 /** Ends an attempt whose batches have been replaced by the same ones without erased values. */
 class Outdated extends Error {}

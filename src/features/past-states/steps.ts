@@ -6,9 +6,9 @@ import type { Abort } from '../../platform/abort.js';
 import { checkOptions } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/pacer.js';
 import { runStepsNow, type Steps } from '../../platform/steps.js';
+import type { PastStateParts } from './past-states-feature.js';
 import { StateCursor } from './state-cursor.js';
 import type { ViewFacade } from '../../projections/queries/view.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import { SlicedRead } from './sliced-read.js';
 
 /** `Step` without the types of the tables. */
@@ -24,7 +24,7 @@ export interface AnyStepsRange {
 }
 
 /** The batches between two offsets, each with the state after it. Every iteration reads them lazily. */
-export function stepsOf(parts: StoreParts, range: AnyStepsRange): Iterable<AnyStep> {
+export function stepsOf(parts: PastStateParts, range: AnyStepsRange): Iterable<AnyStep> {
   checkOptions('steps', range, ['from', 'to']);
   const offsets = offsetsOf(parts, range, SYNC);
   return {
@@ -42,7 +42,7 @@ export function stepsOf(parts: StoreParts, range: AnyStepsRange): Iterable<AnySt
 
 /** The same in time slices. */
 export function stepsInSlices(
-  parts: StoreParts,
+  parts: PastStateParts,
   range: AnyStepsRange & { readonly signal?: Abort },
 ): AsyncIterable<AnyStep> {
   checkOptions('stepsAsync', range, ['from', 'to', 'signal']);
@@ -57,7 +57,7 @@ export function stepsInSlices(
 }
 
 /** Returns undefined if there are no steps. */
-function offsetsOf({ retained }: StoreParts, range: AnyStepsRange, pacer: Pacer): OffsetRange | undefined {
+function offsetsOf({ retained }: PastStateParts, range: AnyStepsRange, pacer: Pacer): OffsetRange | undefined {
   const { head } = retained;
   // As in `changes`, offset 0 means the first batch.
   const to = Math.max(1, offsetOf(retained, range.to ?? head));
@@ -79,7 +79,7 @@ function* each(offsets: OffsetRange | undefined): Generator<number> {
 
 /** Returns a function that reads one step after the other. */
 function stepper(
-  parts: StoreParts,
+  parts: PastStateParts,
   offsets: OffsetRange | undefined,
   pacer: Pacer,
 ): (offset: number) => Steps<AnyStep> {

@@ -9,8 +9,8 @@ import type { TableState } from '../../projections/tables/table-state.js';
 import { ERASURE_SEQUENCE } from '../../txn/metadata/reserved-sequences.js';
 import { insertBatches, tablesForRebuild } from './build/standalone-projection.js';
 import { HEAD_SCOPE } from './build/table-replacement.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import { emptyState } from './new-build.js';
+import type { ProjectionParts } from './projections-feature.js';
 
 /** Sums of fractions depend on the order of their terms, which differs between the log and the rows. */
 const RELATIVE_ERROR_MAX = 1e-9;
@@ -30,7 +30,7 @@ interface Difference {
  * @param source the store whose batches are folded
  * @throws `Defect`; `ProjectionFailed`, `ImpureFold`
  */
-export function checkProjection(definition: ProjectionDefinition, owner: StoreParts, source = owner): void {
+export function checkProjection(definition: ProjectionDefinition, owner: ProjectionParts, source = owner): void {
   const { head } = owner.log;
   const { retained: log, metadata } = source;
   const inputs = definition.from === 'rows' ? [insertsOf(definition, owner)] : [];
@@ -46,12 +46,12 @@ export function checkProjection(definition: ProjectionDefinition, owner: StorePa
 }
 
 /** The rows at the head of the log: the tables also have those of pending batches. */
-function rowsOf(table: TableState, { retention, log }: StoreParts): Iterable<Row> {
+function rowsOf(table: TableState, { retention, log }: ProjectionParts): Iterable<Row> {
   const version = retention.versions.at(log.head);
   return new UntypedTableReader(table, { ...HEAD_SCOPE, version, snapshotVersion: () => version }).scan();
 }
 
-function* insertsOf({ sources }: ProjectionDefinition, owner: StoreParts): Iterable<AnyBatch> {
+function* insertsOf({ sources }: ProjectionDefinition, owner: ProjectionParts): Iterable<AnyBatch> {
   const { engine, log } = owner;
   for (const name of sources.keys()) {
     const table = engine.tables.get(name)!;
@@ -61,7 +61,7 @@ function* insertsOf({ sources }: ProjectionDefinition, owner: StoreParts): Itera
 
 function compareWithFold(
   definition: ProjectionDefinition,
-  owner: StoreParts,
+  owner: ProjectionParts,
   batches: Iterable<AnyBatch>,
 ): Difference | undefined {
   const { engine, retention, log } = owner;

@@ -3,9 +3,9 @@ import type { ProjectionDefinition } from './definition/projection.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { StandaloneProjection } from './build/standalone-projection.js';
 import { OnlineBuild, type OnlineBuildPlan } from './build/online-build.js';
-import { loadLastFolded } from '../../full-store/projected/last-folded.js';
+import { loadLastFolded } from './last-folded.js';
 import type { StoreWriter } from '../../store/store-writer.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
+import type { ProjectionParts } from './projections-feature.js';
 
 /** Default length of a time slice of building, in milliseconds. */
 export const SLICE_MS = 8;
@@ -20,7 +20,7 @@ export type Pace = Pick<OnlineBuildPlan, 'sliceMs' | 'signal' | 'wait' | 'retryP
 
 /** The state of a projection before it has folded anything. */
 export function emptyState(
-  { settings }: StoreParts,
+  { settings }: ProjectionParts,
   definition: ProjectionDefinition,
   definitions: Engine['definitions'],
 ): StandaloneProjection {
@@ -29,20 +29,20 @@ export function emptyState(
 
 /** True if a projection can be built from what the store still has. */
 export function canBuild(
-  { retained: log }: StoreParts,
+  { retained: log }: ProjectionParts,
   writer: Pick<StoreWriter, 'readOlder'> | undefined,
   { from }: ProjectionDefinition,
 ): boolean {
   return from === 'rows' || hasWholeLog(log, writer);
 }
 
-function hasWholeLog(log: StoreParts['retained'], writer: Pick<StoreWriter, 'readOlder'> | undefined): boolean {
+function hasWholeLog(log: ProjectionParts['retained'], writer: Pick<StoreWriter, 'readOlder'> | undefined): boolean {
   return log.floor === 1 || writer?.readOlder(log.head) !== undefined;
 }
 
 /** Prepares to build a projection of a store from its rows or its log, while the store is written to. */
 export function newBuild(
-  parts: StoreParts,
+  parts: ProjectionParts,
   writer: Pick<StoreWriter, 'readOlder'> | undefined,
   state: StandaloneProjection,
   pace: Pace,

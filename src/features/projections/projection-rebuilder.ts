@@ -16,7 +16,7 @@ import { DependencyRecord, type DependencyChange } from './build/dependency-reco
 import { refuseOutdated } from './build/projection-versions.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { StoreWriter } from '../../store/store-writer.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
+import type { ProjectionParts } from './projections-feature.js';
 import type { RebuildOptions } from './rebuild-types.js';
 import { canBuild, emptyState, newBuild, SLICE_MS, type Pace } from './new-build.js';
 
@@ -27,12 +27,12 @@ type RebuildWriter = Pick<StoreWriter, 'commit' | 'readOlder'>;
 
 /** Rebuilds the projections that a store folds within its transactions, beside their present tables. */
 export class ProjectionRebuilder {
-  readonly #parts: StoreParts;
+  readonly #parts: ProjectionParts;
   readonly #writer: RebuildWriter;
   /** By projection: the change of its dependencies that it is rebuilt for, if its version has stayed the same. */
   readonly #changes = new Map<string, DependencyChange>();
 
-  constructor(parts: StoreParts, writer: RebuildWriter) {
+  constructor(parts: ProjectionParts, writer: RebuildWriter) {
     this.#parts = parts;
     this.#writer = writer;
   }

@@ -3,9 +3,9 @@ import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { foldError } from './build/fold-retry.js';
 import { tablesForFollower, type StandaloneProjection } from './build/standalone-projection.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import { emptyState } from './new-build.js';
+import type { ProjectionParts } from './projections-feature.js';
 
 /** Reads batches that a store no longer has in memory. */
 export type OlderBatches = Pick<StoreWriter, 'readOlder'>;
@@ -17,7 +17,7 @@ export type OlderBatches = Pick<StoreWriter, 'readOlder'>;
  * @returns undefined if the store does not have its first batches any more
  */
 export function refoldedBatches(
-  source: StoreParts,
+  source: ProjectionParts,
   older: OlderBatches | undefined,
   definition: ProjectionDefinition,
   last: number,
@@ -29,7 +29,7 @@ export function refoldedBatches(
 }
 
 async function* foldAll(
-  { retention }: StoreParts,
+  { retention }: ProjectionParts,
   state: StandaloneProjection,
   batches: Iterable<AnyBatch> | AsyncIterable<AnyBatch>,
   last: number,

@@ -1,9 +1,9 @@
+import type { FullSettings } from '../../full-store/full-settings.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices } from '../../platform/time-slices.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import type { Engine } from '../../projections/tables/engine.js';
-import type { StoreSettings } from '../../full-store/full-settings.js';
 import { missingKey, type References, type TableReference } from './references.js';
 
 /** The longest time without a pause, in ms. */
@@ -55,7 +55,7 @@ export function* checkStoredReferences(
 /** Does the same in time slices. @throws (rejects) `RowInvalid` */
 export async function checkReferencesInSlices(
   { tables }: Engine,
-  { constraints, onError }: Pick<StoreSettings, 'constraints' | 'onError'>,
+  { constraints, onError }: Pick<FullSettings, 'constraints' | 'onError'>,
 ): Promise<void> {
   const check = checkStoredReferences(tables, constraints.references, onError);
   for await (const _ of inSlices(check, SLICE_MS, platform));

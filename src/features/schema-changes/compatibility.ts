@@ -1,3 +1,4 @@
+import { tableDefinitions } from '../../store/store-settings.js';
 import { eventDefinitionsOf } from '../events/event.js';
 import type { Events } from '../../codecs/definitions/event-types.js';
 import { currentSchema, type Migrate, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
@@ -5,7 +6,6 @@ import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { schemaIncompatibilities } from '../../codecs/evolution/schema-readers.js';
 import { readSchema, schemaText } from '../../codecs/schema/store-schema.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import { tableDefinitions } from '../../full-store/full-settings.js';
 
 /** The schema of a store: tables, event types, and the migration of older rows. */
 export interface SchemaSource<S extends Tables> {

@@ -1,38 +1,19 @@
 import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { platform } from '../../platform/platform.js';
 import { expiryIndexName } from '../expiry/expiry-definition.js';
 import { compileAddedIndex } from '../../codecs/definitions/table.js';
 import { checkTableName } from '../../codecs/definitions/check-table-name.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
 import type { Abort } from '../../platform/abort.js';
-import type { Engine } from '../../projections/tables/engine.js';
 import type { IndexBuild } from '../../projections/indexes/index-build.js';
-import type { LiveQueries } from '../../projections/queries/live/live-queries.js';
 import type { TableState } from '../../projections/tables/table-state.js';
-import type { Committer } from '../../txn/commit/committer.js';
-import type { Projector } from '../projections/projector.js';
-import type { TransactionRunner } from '../../txn/transaction-runner.js';
+import type { ProjectionParts } from '../projections/projections-feature.js';
 import { checkAddedRows } from '../references/check-added-rows.js';
 import type { TableConstraints } from '../../full-store/table-constraints.js';
 
-export interface SchemaChangesParts {
-  readonly engine: Engine;
-  readonly constraints: TableConstraints;
-  readonly onError: (error: unknown) => void;
-  readonly committer: Committer;
-  readonly liveQueries: LiveQueries;
-  readonly projector: Projector | undefined;
-  readonly transactions: TransactionRunner;
-  /** @throws `StoreClosed` */
-  readonly checkOpen: () => void;
-  /** Adds a new table to views, transactions and streams. */
-  readonly onTableAdded: (name: string) => void;
-  /** Yields to the event loop. */
-  readonly pause: () => Promise<void>;
-  /** A monotonic clock, in milliseconds. */
-  readonly elapsed: () => number;
-}
+export type SchemaChangesParts = ProjectionParts & { readonly settings: { readonly constraints: TableConstraints } };
 
 /** Options of `addIndex`. */
 export interface AddIndexOptions {
@@ -64,7 +45,7 @@ export class SchemaChanges {
       );
     }
     this.#checkCallable();
-    const { committer, pause } = this.#parts;
+    const { committer } = this.#parts;
     const state = this.#tableNamed(table);
     const plan = compileAddedIndex(state.definition, name, spec);
     state.registry.assertNameFree(name);
@@ -72,8 +53,8 @@ export class SchemaChanges {
     let done = false;
     try {
       while (!done) {
-        await pause();
-        this.#parts.checkOpen();
+        await platform.pause();
+        this.#parts.streams.checkOpen();
         // A restore replaces the table, and an abort is reported in the same way.
         if (signal?.aborted === true || this.#parts.engine.tables.get(table) !== state) throw aborted(table, name);
         done = this.#slice(build, budgetMs);
@@ -122,7 +103,8 @@ export class SchemaChanges {
   /** Adds an empty table. @param rows the rows that it will get, which are checked against its references */
   addTable(name: string, table: Table, rows: readonly Row[]): void {
     this.#checkCallable();
-    const { engine, constraints, onError, onTableAdded } = this.#parts;
+    const { engine, settings, onTableAdded } = this.#parts;
+    const { constraints, onError } = settings;
     checkTableName(name);
     if (engine.tables.has(name))
       throw invalidDefinition(`tables.${name}`, 'the store already has this table: choose another name');
@@ -135,13 +117,14 @@ export class SchemaChanges {
 
   #checkCallable(): void {
     this.#parts.liveQueries.refuseUntrackedRead();
-    this.#parts.checkOpen();
+    this.#parts.streams.checkOpen();
     this.#parts.transactions.checkNotNested();
   }
 
   /** Callbacks of the index definition must not write to the store. */
   #slice(build: IndexBuild, budgetMs: number): boolean {
-    const { transactions, elapsed } = this.#parts;
+    const { transactions } = this.#parts;
+    const { elapsed } = platform;
     const end = elapsed() + budgetMs;
     return transactions.forbidDuring(() => build.advance(() => elapsed() >= end));
   }

@@ -10,14 +10,14 @@ import { tableNamespace } from '../../codecs/schema/store-schema.js';
 import { ignoreRejection, isThenable } from '../../platform/promises.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { StoreWriter } from '../../store/store-writer.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
+import type { EncodingParts } from '../encoding/encoding-feature.js';
 
 /**
  * The rows that the store kept for a table that it did not know, converted to its definition.
  *
  * @throws `SchemaIncompatible`
  */
-export function storedRows({ metadata }: StoreParts, name: string, table: Table): readonly Row[] {
+export function storedRows({ metadata }: EncodingParts, name: string, table: Table): readonly Row[] {
   const { unknown } = metadata.capture();
   const rows = unknown.rowsOf(name);
   if (rows === undefined) return [];
@@ -33,7 +33,7 @@ export function storedRows({ metadata }: StoreParts, name: string, table: Table)
 }
 
 /** Inserts them into the table, which now has a definition, as a batch of its own. */
-export function insertStoredRows(parts: StoreParts, writer: StoreWriter, name: string, rows: readonly Row[]): void {
+export function insertStoredRows(parts: EncodingParts, writer: StoreWriter, name: string, rows: readonly Row[]): void {
   for (const metadata of parts.allMetadata) metadata.forgetUnknown(name);
   if (rows.length === 0) return;
   const appended = writer.commit(() =>

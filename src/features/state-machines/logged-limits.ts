@@ -1,7 +1,7 @@
+import type { FullParts } from '../../full-store/full-parts.js';
 import { Quotas } from '../quotas/quotas.js';
 import { limitSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 
 /**
  * The limits that can decide the outcome of a transaction, by name: those of `Limits`, `filterRows`, `rows` and `bytes`
@@ -19,10 +19,10 @@ const FIRST = 'rowBytesMax';
 export class LoggedLimits {
   /** Those of the options. */
   readonly own: NamedLimits;
-  readonly #parts: StoreParts;
+  readonly #parts: FullParts;
   #adopted: ReadonlyMap<string, number> | undefined;
 
-  constructor(parts: StoreParts) {
+  constructor(parts: FullParts) {
     this.#parts = parts;
     const { engine, settings } = parts;
     const { rowBytesMax, batchChangesMax, batchBytesMax, filterRows } = settings;

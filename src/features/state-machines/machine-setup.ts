@@ -1,3 +1,4 @@
+import type { FullParts } from '../../full-store/full-parts.js';
 import { show } from '../../platform/errors.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { sizeOf } from '../../codecs/values/plain-data.js';
@@ -5,7 +6,6 @@ import { storedEvent } from '../effects/stored-event.js';
 import { rowsOf, streamRow, type EventRow } from '../events/stream-state/stream-tables.js';
 import { addOlderEvents, type OlderEvents } from '../events/stream-state/stream-writes.js';
 import { PublicTransaction } from '../../txn/transaction.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import { LoggedLimits, type NamedLimits } from './logged-limits.js';
 
 /** The options of a node that must be the same on all of them. */
@@ -19,10 +19,10 @@ const PORTION_BYTES = 2 ** 17;
 
 /** What the setup entries of a state machine read and write in its store. `StoreSetup` in src/fsm describes it. */
 export class MachineSetup {
-  readonly #parts: StoreParts;
+  readonly #parts: FullParts;
   readonly #limits: LoggedLimits;
 
-  constructor(parts: StoreParts) {
+  constructor(parts: FullParts) {
     this.#parts = parts;
     this.#limits = new LoggedLimits(parts);
   }

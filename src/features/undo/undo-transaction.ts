@@ -9,12 +9,11 @@ import { SYNC } from '../../platform/pacer.js';
 import { runStepsNow } from '../../platform/steps.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { lastErasure, type ErasureSource } from '../../txn/metadata/erases.js';
-import type { StoreMetadata } from '../../txn/metadata/store-metadata.js';
-import type { Erasures } from '../erasure/erasures.js';
+import type { Erasures } from '../../log/erasures.js';
+import type { StoredMetadata } from '../encoding/stored-metadata.js';
 import type { Expirer } from '../expiry/expirer.js';
 import { changesOfBody } from './expired-changes.js';
 import type { DeletionParts } from './expired-rows.js';
-import type { Projector } from '../projections/projector.js';
 import { truncatedStream } from '../events/stream-state/stream-writes.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { PublicTransaction } from '../../txn/transaction.js';
@@ -30,10 +29,8 @@ export interface UndoParts {
   readonly committer: Committer;
   readonly erasures: Erasures;
   /** Metadata of the batches in the log. */
-  readonly metadata: StoreMetadata;
-  /** Undefined if the store has no projections. */
-  readonly projector: Projector | undefined;
-  readonly settings: { readonly internalTables: ReadonlySet<string> };
+  readonly metadata: StoredMetadata;
+  readonly settings: { readonly derivedTables: ReadonlySet<string> };
   readonly transactionParts: DeletionParts & Pick<ErasureSource, 'metadata'> & { readonly expirer: Expirer };
 }
 
@@ -85,12 +82,10 @@ export function undoTransaction(
       const truncated = compensate === undefined ? truncatedStream(batch.changes) : undefined;
       if (truncated !== undefined) throw truncationError(undoes, truncated);
       if (isPartial) throw partialError(undoes);
-      const { projector, settings } = parts;
+      const { derivedTables } = parts.settings;
       // The tables of projections are folded from the restored rows. What was sent cannot be taken back.
-      const isDerived = (table: string): boolean =>
-        projector?.definitions.some(({ tables }) => tables.has(table)) === true || settings.internalTables.has(table);
       const open = PublicTransaction.openOf(tx);
-      let changes: AnyBatch['changes'] = batch.changes.filter(({ table }) => !isDerived(table));
+      let changes: AnyBatch['changes'] = batch.changes.filter(({ table }) => !derivedTables.has(table));
       // After a jump of the clock, rows have not expired by the time of their batch.
       if (open.engine.expiring !== undefined)
         changes = changesOfBody(

@@ -3,12 +3,14 @@ import { UnknownFieldShapes } from '../../codecs/evolution/unknown-field-shapes.
 import type { ReadableLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import { PinnedView, ViewFacade } from '../../projections/queries/view.js';
+import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { LoadedState } from '../snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
 import { Engine } from '../../projections/tables/engine.js';
-import { readState } from '../../full-store/replication/read-state.js';
-import type { StoreSettings } from '../../full-store/full-settings.js';
+import { readState } from '../snapshots/read-state.js';
 import type { UpgradeDefinition } from './upgrade.js';
+
+type Settings = EncodingParts['settings'];
 
 /** A view of an old state, for the user as `facade`. */
 export interface OldView {
@@ -18,7 +20,7 @@ export interface OldView {
 
 /** Reads the state that a log had at an offset under the old definitions of an upgrade. @throws `SchemaIncompatible` */
 export async function readOldState(
-  settings: StoreSettings,
+  settings: Settings,
   upgrade: UpgradeDefinition,
   log: ReadableLog,
   offset: number,
@@ -34,11 +36,7 @@ export async function readOldState(
 }
 
 /** The same for a snapshot, synchronously. */
-export function loadOldState(
-  settings: StoreSettings,
-  upgrade: UpgradeDefinition,
-  image: VerifiedSnapshotFile,
-): OldView {
+export function loadOldState(settings: Settings, upgrade: UpgradeDefinition, image: VerifiedSnapshotFile): OldView {
   const old = oldSettings(settings, upgrade);
   const engine = new Engine(old.definitions);
   const options = { today: currentSchema(old), development: old.development, stateHash: false };
@@ -51,7 +49,7 @@ export function loadOldState(
 }
 
 /** The settings of a store that has only the old tables. */
-function oldSettings(settings: StoreSettings, { from, migrate }: UpgradeDefinition): StoreSettings {
+function oldSettings(settings: Settings, { from, migrate }: UpgradeDefinition): Settings {
   return {
     ...settings,
     ...{ definitions: from, migrate, projections: [], events: new Map(), stateHash: false, filterRows: Infinity },

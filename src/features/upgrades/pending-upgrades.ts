@@ -1,6 +1,6 @@
 import { MemoirError } from '../../platform/errors.js';
 import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
+import type { UpgradeParts } from './upgrade-parts.js';
 import type { UpgradeDefinition } from './upgrade.js';
 
 /** The upgrades that the data of a store still need, in their order. */
@@ -8,7 +8,7 @@ export function pendingUpgrades({
   settings,
   log,
   allMetadata,
-}: Pick<StoreParts, 'settings' | 'log' | 'allMetadata'>): readonly UpgradeDefinition[] {
+}: Pick<UpgradeParts, 'settings' | 'log' | 'allMetadata'>): readonly UpgradeDefinition[] {
   return missingUpgrades(settings.upgrades, { head: log.head, sequences: allMetadata.at(-1)!.sequences });
 }
 

@@ -1,28 +1,23 @@
 import type { ReadableLog } from '../../log/byte-log.js';
-import type { Snapshot } from '../snapshots/snapshot.js';
 import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
 import { UPGRADES_BASE } from '../../txn/metadata/reserved-sequences.js';
 import { ProjectionRebuilder } from '../projections/projection-rebuilder.js';
-import { createMemoryParts } from '../../full-store/memory-parts.js';
-import type { StoreSettings } from '../../full-store/full-settings.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
-import { takeSnapshot } from '../snapshots/take-snapshot.js';
-import { MemoryWriter } from '../../full-store/writers/memory-writer.js';
-import type { SnapshotSchedule } from '../../full-store/writers/snapshot-schedule.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import { loadOldState, readOldState, type OldView } from './old-state.js';
 import { pendingUpgrades } from './pending-upgrades.js';
+import type { UpgradeParts } from './upgrade-parts.js';
 import type { UpgradeDefinition } from './upgrade.js';
 import { UpgradeRun, type UpgradeStart, type UpgradeStep } from './upgrade-run.js';
 
 type UpgradeWriter = Pick<StoreWriter, 'transact' | 'commit' | 'readOlder'>;
 
-export interface UpgradeParts {
-  readonly parts: StoreParts;
+export interface UpgradeJob {
+  readonly parts: UpgradeParts;
   readonly writer: UpgradeWriter;
   /** The log outside the process. */
   readonly log: ReadableLog;
-  readonly schedule: SnapshotSchedule;
+  /** The schedule of snapshots. */
+  readonly schedule: { isPaused: boolean };
   /** Calls a function again if another process was first to write. */
   readonly repeat?: Repeat;
 }
@@ -41,7 +36,7 @@ export async function runUpgrades({
   log,
   schedule,
   repeat = (attempt) => attempt(),
-}: UpgradeParts): Promise<void> {
+}: UpgradeJob): Promise<void> {
   if (pendingUpgrades(parts).length === 0) return;
   prepare(parts, writer);
   const act = (step: UpgradeStep): Promise<unknown> => repeat(() => Promise.resolve(transact(step, parts, writer)));
@@ -55,7 +50,7 @@ export async function runUpgrades({
 }
 
 /** The same for a store in memory that started from a snapshot, synchronously. */
-export function runUpgradesNow(parts: StoreParts, writer: UpgradeWriter, image: VerifiedSnapshotFile): void {
+export function runUpgradesNow(parts: UpgradeParts, writer: UpgradeWriter, image: VerifiedSnapshotFile): void {
   const upgrades = pendingUpgrades(parts);
   if (upgrades.length === 0) return;
   prepare(parts, writer);
@@ -70,26 +65,19 @@ export function runUpgradesNow(parts: StoreParts, writer: UpgradeWriter, image: 
   }
 }
 
-/** Runs the upgrades on a snapshot for a new log: converted to the present tables first, it would lack old fields. */
-export function upgradedSnapshot(settings: StoreSettings, image: VerifiedSnapshotFile): Snapshot {
-  const parts = createMemoryParts(settings);
-  runUpgradesNow(parts, new MemoryWriter(parts), image);
-  return takeSnapshot(parts, 'the snapshot for a new log');
-}
-
-function prepare(parts: StoreParts, writer: UpgradeWriter): void {
+function prepare(parts: UpgradeParts, writer: UpgradeWriter): void {
   new ProjectionRebuilder(parts, writer).suspendStale();
   parts.settings.constraints.enforceIn(parts.engine);
 }
 
 /** Runs a transaction in which rows do not expire, since `old` has them. */
-function transact({ body, options }: UpgradeStep, { transactionParts }: StoreParts, writer: UpgradeWriter): unknown {
+function transact({ body, options }: UpgradeStep, { transactionParts }: UpgradeParts, writer: UpgradeWriter): unknown {
   return transactionParts.expirer.pauseDuring(() => writer.transact(body, options));
 }
 
 /** Returns false if another process has written in the meantime. */
 async function runAll(
-  parts: StoreParts,
+  parts: UpgradeParts,
   log: ReadableLog,
   act: (step: UpgradeStep) => Promise<unknown>,
   rehearses: boolean,
@@ -117,7 +105,7 @@ async function runAll(
  * Finds out whether a process has ended during the upgrades. The next one continues, unless a program without them has
  * written since: then the old state is the present one.
  */
-async function startOf({ committer, allMetadata }: StoreParts, log: ReadableLog): Promise<UpgradeStart> {
+async function startOf({ committer, allMetadata }: UpgradeParts, log: ReadableLog): Promise<UpgradeStart> {
   const { head } = committer;
   const base = allMetadata.at(-1)!.newest?.sequences?.[UPGRADES_BASE] ?? 0;
   const isResumed = base > 0 && (await canRead(log, base));

@@ -5,8 +5,8 @@ import { UPGRADED, UPGRADES_BASE, upgradeSequence } from '../../txn/metadata/res
 import { PublicTransaction } from '../../txn/transaction.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { checkStoredReferences } from '../references/check-stored-references.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
 import type { OldView } from './old-state.js';
+import type { UpgradeParts } from './upgrade-parts.js';
 import type { UpgradeDefinition } from './upgrade.js';
 
 /** Arguments of `transact`. */
@@ -32,7 +32,7 @@ interface Portion {
 
 /** Runs pending upgrades of a store, one after the other. */
 export class UpgradeRun {
-  readonly #parts: StoreParts;
+  readonly #parts: UpgradeParts;
   readonly #start: UpgradeStart;
   readonly #upgrades: ReadonlyMap<UpgradeDefinition, OldView>;
   #current: UpgradeDefinition | undefined;
@@ -40,7 +40,7 @@ export class UpgradeRun {
   #head = 0;
 
   /** @param upgrades with the old state of each, in their order */
-  constructor(parts: StoreParts, start: UpgradeStart, upgrades: ReadonlyMap<UpgradeDefinition, OldView>) {
+  constructor(parts: UpgradeParts, start: UpgradeStart, upgrades: ReadonlyMap<UpgradeDefinition, OldView>) {
     this.#parts = parts;
     this.#start = start;
     this.#upgrades = upgrades;

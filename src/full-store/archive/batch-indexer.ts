@@ -2,13 +2,13 @@ import { tupleOf, type AnyBatch } from '../../log/batch.js';
 import type { Entry } from '../../log/byte-log.js';
 import type { Indexer } from '../../log/indexed-log.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { StoreParts } from '../full-parts.js';
+import type { FullParts } from '../full-parts.js';
 import type { EntryDecoders } from './entry-decoders.js';
 import { collectKeys, migrationId, rowKey, UNMIGRATED_KEY } from './index-keys.js';
 
 /** @param erasure returns the offset of the newest erasure of the log */
 export function batchIndexer(
-  { log, settings }: StoreParts,
+  { log, settings }: FullParts,
   decoders: () => EntryDecoders,
   erasure: () => number,
 ): Indexer {

@@ -1,6 +1,3 @@
-/** Snapshots kept for recovery: if the newest is damaged, the one before it is used. */
-export const SNAPSHOTS_KEPT = 2;
-
 /** Between two checkpoints are at least this many times as many bytes of batches as the later one has. */
 const LOG_BYTES_PER_CHECKPOINT_BYTE = 4;
 

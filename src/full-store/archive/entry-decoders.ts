@@ -10,7 +10,7 @@ import { BatchDecoder } from '../../log/format/batch-coder.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { entryDecoder } from '../../features/encoding/stored-batches.js';
-import type { StoreParts } from '../full-parts.js';
+import type { FullParts } from '../full-parts.js';
 import { storedTables, type StoredTable } from './index-keys.js';
 
 const IGNORED = { changeUnknown: () => undefined, advanceStream: () => undefined };
@@ -28,12 +28,12 @@ export class EntryDecoders {
   readonly today: CurrentSchema;
   /** Converts an entry to the current schema. @throws `SchemaIncompatible`, `FormatUnknown`, `Damaged` */
   readonly decode: (entry: Entry) => AnyBatch;
-  readonly #settings: StoreParts['settings'];
+  readonly #settings: FullParts['settings'];
   /** Both by fingerprint. */
   readonly #schemas = new Map<string, EntrySchema>();
   readonly #unconverted = new Map<string, BatchDecoder>();
 
-  constructor({ settings, engine }: Pick<StoreParts, 'settings' | 'engine'>) {
+  constructor({ settings, engine }: Pick<FullParts, 'settings' | 'engine'>) {
     this.#settings = settings;
     this.today = { ...currentSchema({ ...settings, definitions: engine.definitions }), unknownFields: undefined };
     this.decode = entryDecoder({ ...settings, today: this.today, scheduler: platform, unknown: IGNORED });

@@ -18,7 +18,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { slicedPacer, SYNC, type Pacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps, runStepsNow, settled, type Steps } from '../../platform/steps.js';
-import type { StoreParts } from '../full-parts.js';
+import type { FullParts } from '../full-parts.js';
 import { batchIndexer } from './batch-indexer.js';
 import { EntryCursor } from './entry-cursor.js';
 import { EntryDecoders } from './entry-decoders.js';
@@ -41,7 +41,7 @@ export class LogArchive implements Archive, StoredBatches {
   /** As of the last check. */
   diskSpace: DiskSpace | undefined;
   whenStable: () => Promise<void> = () => Promise.resolve();
-  readonly #parts: StoreParts;
+  readonly #parts: FullParts;
   /** The oldest batch that recovery loaded. */
   readonly #loadedFrom: number;
   readonly #scanned = new ScannedStreams();
@@ -49,7 +49,7 @@ export class LogArchive implements Archive, StoredBatches {
   #decoders: { readonly tables: number; readonly decoders: EntryDecoders } | undefined;
 
   /** Makes the store read old batches from a log. */
-  constructor(parts: StoreParts, log: ArchivedLog) {
+  constructor(parts: FullParts, log: ArchivedLog) {
     this.#parts = parts;
     this.#loadedFrom = parts.log.floor;
     this.log = log;

@@ -1,12 +1,13 @@
+import { SNAPSHOTS_KEPT } from '../../features/snapshots/newest-snapshot.js';
 import { DEFAULT_KEEP } from '../../log/retention-options.js';
 import { invalidDefinition, MemoirError } from '../../platform/errors.js';
 import { slicedPacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps } from '../../platform/steps.js';
+import type { FullParts } from '../full-parts.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
 import { STREAMS_TABLE } from '../../features/events/stream-state/stream-tables.js';
-import type { StoreParts } from '../full-parts.js';
-import { SNAPSHOTS_KEPT, surplusSnapshots, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
+import { surplusSnapshots, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
 import { DiskWatch } from './disk-watch.js';
 import { buildMissingCheckpoints } from './missing-checkpoints.js';
 import { firstWithin, retentionOf, type LogDefaults } from './retention-limit.js';
@@ -151,7 +152,7 @@ async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 }
 
 /** Tells a store with event streams that are not state, once, that its log has a limit that it has not chosen. */
-function warnOfStreams({ engine, metadata, feed, settings, erasures }: StoreParts): void {
+function warnOfStreams({ engine, metadata, feed, settings, erasures }: FullParts): void {
   const message =
     `this log retains only the last ${DEFAULT_KEEP.batches} batches, so older events are deleted, and \`decideOn\` ` +
     "then fails for their streams. Pass `retain: 'all'`, use `streamsAsState`, or confirm the limit with " +

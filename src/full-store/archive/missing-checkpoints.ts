@@ -1,5 +1,6 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { UnknownFieldShapes } from '../../codecs/evolution/unknown-field-shapes.js';
+import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
 import type { ByteLog, Entry, ReadableLog } from '../../log/byte-log.js';
 import { bisect } from '../../platform/bisect.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -8,8 +9,8 @@ import { platform } from '../../platform/platform.js';
 import { PinnedView } from '../../projections/queries/view.js';
 import { Snapshot } from '../../features/snapshots/snapshot.js';
 import { Engine } from '../../projections/tables/engine.js';
-import { readState } from '../replication/read-state.js';
-import { snapshotLayoutFor, type StoreParts } from '../full-parts.js';
+import type { FullParts } from '../full-parts.js';
+import { readState } from '../../features/snapshots/read-state.js';
 import { bytesBetween, spacingFor, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
 
 /**
@@ -21,7 +22,7 @@ const GAP_FACTOR = 4;
 const SPACING_FACTOR = 2;
 
 export interface CheckpointBuilderParts {
-  readonly parts: StoreParts;
+  readonly parts: FullParts;
   readonly log: ByteLog;
   readonly sizes: LogSizes;
   /** True once the store is closed, or the content of the log has been replaced. */

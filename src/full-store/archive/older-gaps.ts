@@ -1,6 +1,6 @@
 import type { SchemaRange } from '../../log/indexed-log.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { StoreParts } from '../full-parts.js';
+import type { FullParts } from '../full-parts.js';
 import { EntryDecoders } from './entry-decoders.js';
 import type { ArchivedLog } from './log-archive.js';
 
@@ -12,7 +12,7 @@ const SEARCHED_BATCHES_MAX = 100_000;
  * and the first batches after such a gap.
  */
 export async function addOlderGaps(
-  parts: Pick<StoreParts, 'gaps' | 'settings' | 'engine'>,
+  parts: Pick<FullParts, 'gaps' | 'settings' | 'engine'>,
   log: ArchivedLog,
   firstLoaded: number,
 ): Promise<void> {

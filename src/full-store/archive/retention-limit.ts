@@ -5,7 +5,7 @@ import { bisect } from '../../platform/bisect.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/pacer.js';
 import type { Steps } from '../../platform/steps.js';
-import type { StoreParts } from '../full-parts.js';
+import type { FullParts } from '../full-parts.js';
 
 /** What decides the retention of a log if the options of the store do not. */
 export interface LogDefaults {
@@ -15,8 +15,8 @@ export interface LogDefaults {
 
 /** What a log retains; `window` stands for the batches in memory. */
 export function retentionOf(
-  { retain, keep }: StoreParts['settings'],
-  { streams }: StoreParts['metadata'],
+  { retain, keep }: FullParts['settings'],
+  { streams }: FullParts['metadata'],
   { log, plan }: LogDefaults,
 ): Keep | 'window' {
   if (retain !== undefined) return retain;
@@ -32,7 +32,7 @@ export function retentionOf(
  */
 export function* firstWithin(
   limits: Keep,
-  { retained, retention }: StoreParts,
+  { retained, retention }: FullParts,
   indexed: IndexedLog | undefined,
   pacer: Pacer,
 ): Steps<number> {

@@ -1,31 +1,31 @@
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { copyGraph } from '../../codecs/values/copy-graph.js';
+import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import { DependencyRecord } from '../../features/projections/build/dependency-record.js';
+import { buildAborted } from '../../features/projections/build/online-build.js';
+import { refuseOutdated } from '../../features/projections/build/projection-versions.js';
+import { StandaloneProjection, tablesForFollower } from '../../features/projections/build/standalone-projection.js';
+import { adoptProjections } from '../../features/projections/build/stored-projections.js';
+import { checkSources } from '../../features/projections/definition/projection-dependencies.js';
+import { projectionOf, type ProjectionDefinition } from '../../features/projections/definition/projection.js';
+import { canBuild, emptyState, newBuild, SLICE_MS } from '../../features/projections/new-build.js';
+import type { OlderBatches } from '../../features/projections/refolded-batches.js';
+import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
+import { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
+import { hashRows } from '../../features/state-hashes/rows-hash.js';
+import { compactedError, inFutureError } from '../../log/position.js';
+import type { Keep } from '../../log/retention-options.js';
 import { onAbort } from '../../platform/abort.js';
 import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
 import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
-import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { copyGraph } from '../../codecs/values/copy-graph.js';
-import type { Keep } from '../../log/retention-options.js';
-import { compactedError, inFutureError } from '../../log/position.js';
-import { checkSources } from '../../features/projections/definition/projection-dependencies.js';
-import { projectionOf, type ProjectionDefinition } from '../../features/projections/definition/projection.js';
-import { hashRows } from '../../features/snapshots/rows-hash.js';
-import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
-import { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
 import { Engine } from '../../projections/tables/engine.js';
-import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
-import { ERASURE_SEQUENCE, parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
-import { StateHashHistory } from '../../txn/metadata/state-hash-history.js';
+import { checkKeep, limitOrDefault } from '../../store/store-settings.js';
 import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
-import { tablesForFollower, StandaloneProjection } from '../../features/projections/build/standalone-projection.js';
-import { buildAborted } from '../../features/projections/build/online-build.js';
-import { refuseOutdated } from '../../features/projections/build/projection-versions.js';
-import { DependencyRecord } from '../../features/projections/build/dependency-record.js';
-import { adoptProjections } from '../../features/projections/build/stored-projections.js';
+import { ERASURE_SEQUENCE, parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
 import { createLog } from '../create-log.js';
-import { checkKeep, limitOrDefault, type StoreSettings } from '../full-settings.js';
-import { createStoreParts, type StoreParts } from '../full-parts.js';
+import { createFullParts, type FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
 import type { ProjectOptions } from '../types/readable-store.js';
-import { canBuild, emptyState, newBuild, SLICE_MS } from '../../features/projections/new-build.js';
-import type { OlderBatches } from '../../features/projections/refolded-batches.js';
 import {
   ProjectedStore,
   projectionMetadata,
@@ -41,7 +41,7 @@ import {
  * @param older reads batches that the source no longer has in memory; undefined if that is not possible
  */
 export async function followStore(
-  source: StoreParts,
+  source: FullParts,
   older: OlderBatches | undefined,
   given: unknown,
   options: ProjectOptions,
@@ -75,7 +75,7 @@ export async function followStore(
 }
 
 /** Builds a state again if values were erased meanwhile, which it may have. */
-async function betweenErasures(source: StoreParts, build: () => Promise<StartState>): Promise<StartState> {
+async function betweenErasures(source: FullParts, build: () => Promise<StartState>): Promise<StartState> {
   const { log, erasures, streams } = source;
   for (;;) {
     if (erasures.isRunning) await erasures.whenIdle();
@@ -95,7 +95,7 @@ async function betweenErasures(source: StoreParts, build: () => Promise<StartSta
 
 /** Builds the state of a projection from the rows or the log of the source. */
 async function buildState(
-  source: StoreParts,
+  source: FullParts,
   older: OlderBatches | undefined,
   definition: ProjectionDefinition,
   plan: FollowPlan,
@@ -131,7 +131,7 @@ async function buildState(
 
 /** Loads the state of a projection from a snapshot of it; undefined if it is outdated, and must be built again. */
 async function loadState(
-  source: StoreParts,
+  source: FullParts,
   older: OlderBatches | undefined,
   definition: ProjectionDefinition,
   snapshot: unknown,
@@ -170,45 +170,46 @@ async function loadState(
 }
 
 /** The steps of the source's `migrate` for the tables that a projection has. */
-function migrationsOf(tables: Engine['definitions'], { migrate = {} }: StoreSettings): unknown {
+function migrationsOf(tables: Engine['definitions'], { migrate = {} }: FullSettings): unknown {
   return Object.fromEntries(Object.entries(migrate as object).filter(([name]) => tables.has(name)));
 }
 
 /** Keeps the batches in the source that the projection has yet to fold. */
-function holdBatches({ retention }: StoreParts, { name }: ProjectionDefinition, head: () => number): Hold {
+function holdBatches({ retention }: FullParts, { name }: ProjectionDefinition, head: () => number): Hold {
   const hold: Hold = { head, release: retention.pinBatches(`the projection ${name}`, () => hold.head() + 1) };
   return hold;
 }
 
 /** Makes the parts of the store that has the projection's tables. */
 function createProjectionParts(
-  source: StoreParts,
+  source: FullParts,
   start: StartState,
   keep: Keep,
-): { readonly parts: StoreParts; readonly committer: Committer } {
+): { readonly parts: FullParts; readonly committer: Committer } {
   const { engine, definition } = start.state;
-  const settings: StoreSettings = {
+  const settings: FullSettings = {
     ...source.settings,
-    ...{
-      keep,
-      idWindow: 0,
-      definitions: engine.definitions,
-      migrate: migrationsOf(engine.definitions, source.settings),
-      events: new Map(),
-      projections: [definition],
-      outbox: undefined,
-      streamPrefixes: undefined,
-      internalTables: new Set<string>(),
-      machine: undefined,
-      upgrades: [],
-    },
+    keep,
+    idWindow: 0,
+    definitions: engine.definitions,
+    migrate: migrationsOf(engine.definitions, source.settings),
+    events: new Map(),
+    projections: [definition],
+    outbox: undefined,
+    streamPrefixes: undefined,
+    derivedTables: new Set(definition.tables.keys()),
+    machine: undefined,
+    upgrades: [],
   };
   const log = createLog(source.log.lineage, { head: start.head, lastAt: start.at });
-  const metadata = new StoreMetadata(0, settings.stateHash ? new StateHashHistory() : undefined);
+  const metadata = new StoredMetadata(0, settings.stateHash);
   metadata.reset({ head: start.head, ...projectionMetadata(start, source.settings) });
   let committer: Committer | undefined;
-  const parts = createStoreParts({
-    ...{ settings, engine, log, metadata },
+  const parts = createFullParts({
+    settings,
+    engine,
+    log,
+    metadata,
     createCommitter: (feed, retention) => (committer = new MemoryCommitter(log, feed, retention)),
   });
   return { parts, committer: committer! };

@@ -1,3 +1,4 @@
+import type { MetadataStart } from '../../features/encoding/stored-metadata.js';
 import type { Abort } from '../../platform/abort.js';
 import { checkOptions, type MemoirError } from '../../platform/errors.js';
 import type { StateHash } from '../../codecs/values/state-hash.js';
@@ -5,7 +6,7 @@ import { createBatch, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
-import { hashRows } from '../../features/snapshots/rows-hash.js';
+import { hashRows } from '../../features/state-hashes/rows-hash.js';
 import { copyRows } from '../../features/snapshots/snapshot-loader.js';
 import { UnknownTables } from '../../features/encoding/unknown-tables.js';
 import { Engine } from '../../projections/tables/engine.js';
@@ -16,15 +17,14 @@ import { SerialQueue } from '../../platform/serial-queue.js';
 import { DependencyRecord, type DependencySources } from '../../features/projections/build/dependency-record.js';
 import { checkStructures } from '../check-store.js';
 import { FollowerErasures, type Correction } from '../../features/erasure/follower-erasure.js';
+import type { FullParts } from '../full-parts.js';
 import { replaceState } from '../restore.js';
 import { ReadableStore } from '../readable-store.js';
 import { refoldedBatches, type OlderBatches } from '../../features/projections/refolded-batches.js';
-import type { StoreParts } from '../full-parts.js';
 import type { ProjectOptions } from '../types/readable-store.js';
 import { checkProjection } from '../../features/projections/check-projection.js';
 import { Restart } from './restart.js';
 import type { Parked } from '../../features/projections/build/parked-batches.js';
-import type { MetadataStart } from '../../txn/metadata/store-metadata.js';
 import { retry, foldError, type RetryPolicy } from '../../features/projections/build/fold-retry.js';
 import { withParked } from '../../features/projections/build/parked-batches.js';
 import { StandaloneProjection } from '../../features/projections/build/standalone-projection.js';
@@ -42,11 +42,11 @@ export interface FollowPlan extends RetryPolicy {
 
 export interface ProjectedStart {
   /** The store that is followed. */
-  readonly source: StoreParts;
+  readonly source: FullParts;
   /** Reads the batches that the source no longer has in memory. */
   readonly older: OlderBatches | undefined;
   /** The parts of the store that has the projection's tables. */
-  readonly parts: StoreParts;
+  readonly parts: FullParts;
   readonly committer: Committer;
   readonly start: StartState;
   readonly plan: FollowPlan;
@@ -79,7 +79,7 @@ export interface Hold {
 
 /** Starts a projection of the store with these parts. */
 type Follow = (
-  source: StoreParts,
+  source: FullParts,
   older: OlderBatches,
   projection: unknown,
   options: ProjectOptions,
@@ -87,7 +87,7 @@ type Follow = (
 
 /** A projection that follows a store at its own pace: a read-only store with tables, log and history of its own. */
 export class ProjectedStore extends ReadableStore implements Listener {
-  readonly #parts: StoreParts;
+  readonly #parts: FullParts;
   readonly #start: ProjectedStart;
   #state: StandaloneProjection;
   /** The folds to use from now on, also after a rebuild. */

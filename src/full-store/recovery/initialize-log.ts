@@ -1,4 +1,8 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
+import type { Snapshot } from '../../features/snapshots/snapshot.js';
+import { takeSnapshot } from '../../features/snapshots/take-snapshot.js';
+import { runUpgradesNow } from '../../features/upgrades/run-upgrades.js';
 import type { ByteLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
@@ -6,17 +10,17 @@ import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { adoptProjections } from '../../features/projections/build/stored-projections.js';
-import type { StoreSettings } from '../full-settings.js';
-import { snapshotLayoutFor } from '../full-parts.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
-import { upgradedSnapshot } from '../../features/upgrades/run-upgrades.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
+import type { FullSettings } from '../full-settings.js';
+import { createMemoryParts } from '../memory-parts.js';
+import { MemoryWriter } from '../writers/memory-writer.js';
 import { SLICE_MS } from './recover-store.js';
 
 /** Writes a snapshot to an empty log. @throws `LogNotEmpty`, and errors for rows that do not fit the tables */
 export async function initializeLog(
   image: VerifiedSnapshotFile,
-  settings: StoreSettings,
+  settings: FullSettings,
   durableLog: ByteLog,
 ): Promise<void> {
   const { floor, head } = durableLog;
@@ -39,4 +43,11 @@ export async function initializeLog(
   await checkReferencesInSlices(loaded.engine, settings);
   const snapshot = loaded.snapshot(snapshotLayoutFor(codec, today, loaded), lineage, platform);
   await durableLog.begin({ lineage, offset: image.offset, snapshot: snapshot.chunks() });
+}
+
+/** Runs the upgrades on a snapshot for a new log: converted to the present tables first, it would lack old fields. */
+function upgradedSnapshot(settings: FullSettings, image: VerifiedSnapshotFile): Snapshot {
+  const parts = createMemoryParts(settings);
+  runUpgradesNow(parts, new MemoryWriter(parts), image);
+  return takeSnapshot(parts, 'the snapshot for a new log');
 }

@@ -1,39 +1,38 @@
-import type { EncodedLog } from '../../features/encoding/encoded-log.js';
-import { RetainedLog } from '../../log/retained-log.js';
-import { DEFAULT_KEEP } from '../../log/retention-options.js';
-import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
-import { LogArchive, type ArchivedLog } from '../archive/log-archive.js';
-import { addOlderGaps } from '../archive/older-gaps.js';
-import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
-import { assert } from '../../platform/assert.js';
-import { MemoirError, show } from '../../platform/errors.js';
 import { currentSchema, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
-import type { UnknownDataSink } from '../../log/format/batch-coder.js';
-import type { BatchFormat } from '../../log/format/batch-schema.js';
-import type { ReadableLog } from '../../log/byte-log.js';
-import type { Feed } from '../../log/memory/feed.js';
-import { Engine } from '../../projections/tables/engine.js';
-import { applyBatch, loadBatch, withReplacedRows } from '../../projections/tables/apply-batch.js';
-import type { Retention } from '../../projections/history/retention.js';
-import { platform } from '../../platform/platform.js';
-import { createLog } from '../create-log.js';
-import type { StoreSettings } from '../full-settings.js';
-import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
-import { createStoreParts, type StoreParts } from '../full-parts.js';
-import type { StoreMetadata } from '../../txn/metadata/store-metadata.js';
-import { ProjectionGaps } from '../../features/projections/build/projection-gaps.js';
-import { StoredSchemas } from './stored-schemas.js';
-import { forgetMissingTables } from '../../features/projections/build/projection-versions.js';
-import { knownChanges } from '../../features/projections/build/stored-projections.js';
+import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
+import type { EncodedLog } from '../../features/encoding/encoded-log.js';
 import {
+  approximateBytes,
+  logReadOptions,
   readBeforeSnapshot,
   readStoredBatches,
-  loadNewestSnapshot,
-  approximateBytes,
+  type StoredBatch,
 } from '../../features/encoding/stored-batches.js';
-import type { LogReadOptions, StoredBatch } from '../../features/encoding/stored-batches.js';
+import type { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import { ProjectionGaps } from '../../features/projections/build/projection-gaps.js';
+import { forgetMissingTables } from '../../features/projections/build/projection-versions.js';
+import { knownChanges } from '../../features/projections/build/stored-projections.js';
+import { loadNewestSnapshot } from '../../features/snapshots/newest-snapshot.js';
+import { checkUniqueKeys } from '../../features/snapshots/read-state.js';
+import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
+import type { BatchFormat } from '../../log/format/batch-schema.js';
+import type { Feed } from '../../log/memory/feed.js';
+import { RetainedLog } from '../../log/retained-log.js';
+import { DEFAULT_KEEP } from '../../log/retention-options.js';
+import { assert } from '../../platform/assert.js';
+import { platform } from '../../platform/platform.js';
+import type { Retention } from '../../projections/history/retention.js';
+import { applyBatch, loadBatch, withReplacedRows } from '../../projections/tables/apply-batch.js';
+import { Engine } from '../../projections/tables/engine.js';
 import type { Committer } from '../../txn/commit/committer.js';
+import { LogArchive, type ArchivedLog } from '../archive/log-archive.js';
+import { addOlderGaps } from '../archive/older-gaps.js';
+import { createLog } from '../create-log.js';
+import { createFullParts, type FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
+import { StoredSchemas } from './stored-schemas.js';
 
 /** Length of a time slice of recovery, in ms. */
 export const SLICE_MS = 8;
@@ -44,17 +43,17 @@ const BATCHES_PER_TRIM = 1024;
 export interface DurableCommitterInit {
   readonly log: EncodedLog;
   readonly retained: RetainedLog;
-  readonly metadata: StoreMetadata;
+  readonly metadata: StoredMetadata;
   readonly feed: Feed;
   readonly retention: Retention;
   readonly written: () => BatchFormat;
 }
 
 export interface RecoverOptions {
-  readonly settings: StoreSettings;
+  readonly settings: FullSettings;
   readonly durableLog: ArchivedLog;
   /** Metadata of the batches that readers can see and, if the store writes, metadata that includes pending batches. */
-  readonly allMetadata: readonly [StoreMetadata, StoreMetadata?];
+  readonly allMetadata: readonly [StoredMetadata, StoredMetadata?];
   readonly createCommitter: (init: DurableCommitterInit) => Committer;
   /** Followers that need batches which retention would drop. */
   readonly consumers?: NamedConsumers | undefined;
@@ -68,7 +67,7 @@ export interface RecoverOptions {
 
 /** A store in the state of a log, and its way to the batches that are not in memory. */
 export interface RecoveredStore {
-  readonly parts: StoreParts;
+  readonly parts: FullParts;
   readonly archive: LogArchive;
 }
 
@@ -100,19 +99,8 @@ function firstLoaded(options: RecoverOptions, snapshot: LoadedState | undefined)
 }
 
 /** True if all batches must be decoded: only then sizes of rows and versions of projections are known. */
-function needsDecoded({ keep, projections }: StoreSettings): boolean {
+function needsDecoded({ keep, projections }: FullSettings): boolean {
   return projections.length > 0 || (keep !== 'all' && keep.bytes !== undefined);
-}
-
-/** @param unknown receives what the log has of tables and event types that are not defined */
-export function logReadOptions(
-  settings: StoreSettings,
-  durableLog: ReadableLog,
-  today: CurrentSchema,
-  unknown: UnknownDataSink,
-): LogReadOptions {
-  const { codec, development, onError, stateHash } = settings;
-  return { durableLog, codec, development, stateHash, onError, today, scheduler: platform, unknown };
 }
 
 /** Recovers a store from the newest snapshot of its log and the batches after it. */
@@ -151,7 +139,7 @@ export async function recoverStore(options: RecoverOptions): Promise<RecoveredSt
   const atStart = firstKept === snapshotHead + 1 ? loaded?.at : lastAt;
   const log = createLog(durableLog.lineage, { head: firstKept - 1, lastAt: atStart ?? -Infinity });
   const retained = new RetainedLog(log);
-  const parts = createStoreParts({
+  const parts = createFullParts({
     ...{ settings, engine, log, retained, metadata, pending, gaps },
     createCommitter: (feed, retention, written) =>
       createCommitter({ log, retained, metadata, feed, retention, written }),
@@ -172,7 +160,7 @@ export async function recoverStore(options: RecoverOptions): Promise<RecoveredSt
 }
 
 /** Marks the projections of which the schema of the newest state shows that they are out of date. */
-function markChangedProjections(parts: StoreParts, written: StoreSchema | undefined, today: CurrentSchema): void {
+function markChangedProjections(parts: FullParts, written: StoreSchema | undefined, today: CurrentSchema): void {
   const { settings, metadata, gaps, log } = parts;
   // Before the first batch, there is nothing to rebuild.
   if (written === undefined || log.head === 0) return;
@@ -184,7 +172,7 @@ function markChangedProjections(parts: StoreParts, written: StoreSchema | undefi
 
 /** Adds batches to the log in memory, and applies those that a snapshot does not have. */
 async function replay(
-  { engine, log, metadata, gaps, retention, settings }: StoreParts,
+  { engine, log, metadata, gaps, retention, settings }: FullParts,
   batches: AsyncIterable<StoredBatch>,
   snapshotHead: number,
   head: number,
@@ -216,7 +204,7 @@ async function loadBatches(
   last: number,
   batches: AsyncGenerator<StoredBatch, void, undefined>,
   engine: Engine,
-  metadata: StoreMetadata,
+  metadata: StoredMetadata,
   head: number,
 ): Promise<number> {
   try {
@@ -236,18 +224,4 @@ async function loadBatches(
     await batches.return();
     throw error;
   }
-}
-
-/** Checks unique indexes: one may have been made unique after the batches were written. @throws `UniqueViolation` */
-export function checkUniqueKeys(engine: Engine): void {
-  const duplicate = engine.findDuplicate();
-  if (duplicate === undefined) return engine.stopTrackingDuplicates();
-  const { table, index, key, slot } = duplicate;
-  const { name } = index.plan;
-  throw new MemoirError(
-    'UniqueViolation',
-    `table ${table.name} has two rows with the key ${key.map(show).join(', ')} in the unique index ${name}: ` +
-      'open the log without `unique`, and correct the rows',
-    { table: table.name, index: name, key, row: table.rows.at(slot) },
-  );
 }

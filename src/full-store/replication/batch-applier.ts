@@ -1,9 +1,9 @@
+import type { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import { applyBatch, withReplacedRows } from '../../projections/tables/apply-batch.js';
-import type { StoreMetadata } from '../../txn/metadata/store-metadata.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { TransactionRunner } from '../../txn/transaction-runner.js';
@@ -12,7 +12,7 @@ export interface BatchApplierParts {
   readonly engine: Engine;
   /** Appends batches to the log and delivers them to subscribers. */
   readonly committer: Committer;
-  readonly allMetadata: readonly StoreMetadata[];
+  readonly allMetadata: readonly StoredMetadata[];
   readonly transactions: TransactionRunner;
 }
 

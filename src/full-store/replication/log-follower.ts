@@ -1,18 +1,17 @@
+import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { FollowedLog } from '../../log/byte-log.js';
-import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
-import { StateHashHistory } from '../../txn/metadata/state-hash-history.js';
 import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
-import type { StoreSettings } from '../full-settings.js';
-import type { StoreParts } from '../full-parts.js';
+import type { FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
 import { BatchApplier } from './batch-applier.js';
-import { decodeBatches } from '../../features/encoding/stored-batches.js';
-import { logReadOptions, recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
+import { decodeBatches, logReadOptions } from '../../features/encoding/stored-batches.js';
+import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
 import { replaceHistory, replaceState } from '../restore.js';
-import { readHistory, readState } from './read-state.js';
+import { readHistory, readState } from '../../features/snapshots/read-state.js';
 
 type OpenLog = () => Promise<FollowedLog>;
 
@@ -29,13 +28,13 @@ const FIRST_WAIT_MS = 50;
 const MOVED: readonly unknown[] = ['LineageChanged', 'OffsetCompacted', 'OffsetInvalid', 'Damaged'];
 
 /** Reads a log and returns what follows it while another process writes it. @throws `Damaged`, `SchemaIncompatible` */
-export async function followLog(settings: StoreSettings, open: OpenLog): Promise<LogFollower> {
+export async function followLog(settings: FullSettings, open: OpenLog): Promise<LogFollower> {
   return await attempt(open, async (source, compactions) => {
     let committer: Committer | undefined;
     const recovered = await recoverStore({
       // The writer may remove old batches faster than they can be read.
       ...{ settings, durableLog: source, hasHistory: compactions < ATTEMPTS / 2 },
-      allMetadata: [new StoreMetadata(settings.idWindow, settings.stateHash ? new StateHashHistory() : undefined)],
+      allMetadata: [new StoredMetadata(settings.idWindow, settings.stateHash)],
       createCommitter: ({ log, feed, retention }) => (committer = new MemoryCommitter(log, feed, retention)),
     });
     return new LogFollower(recovered, committer!, source, open);
@@ -72,7 +71,7 @@ function hasMoved(error: unknown): boolean {
  * read, it reads the whole log again and replaces the state, which streams see as a reset.
  */
 export class LogFollower {
-  readonly parts: StoreParts;
+  readonly parts: FullParts;
   readonly archive: RecoveredStore['archive'];
   readonly #applier: BatchApplier;
   readonly #open: OpenLog;

@@ -2,6 +2,7 @@ import { checkOptions, invalidDefinition, MemoirError, show } from '../../platfo
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { AnyBatch } from '../../log/batch.js';
+import type { FullParts } from '../full-parts.js';
 import { createMemoryParts } from '../memory-parts.js';
 import type { Projection, TablesOf } from '../../features/projections/definition/projection-types.js';
 import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
@@ -10,7 +11,6 @@ import { replaceState, SnapshotRestore } from '../restore.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import { resolveStoreOptions } from '../full-settings.js';
 import type { ReadableStore } from '../readable-store.js';
-import type { StoreParts } from '../full-parts.js';
 import { applyToReplica } from '../../features/erasure/erase-from-memory.js';
 import { BatchApplier } from './batch-applier.js';
 import type { RestoreOptions } from '../types/options.js';
@@ -63,7 +63,7 @@ interface Source {
 /** `Replica` without the types of the tables. */
 class AppliedReplica {
   readonly store: ReadableStore;
-  readonly #parts: StoreParts;
+  readonly #parts: FullParts;
   readonly #restores = new SerialQueue();
   readonly #applier: BatchApplier;
   readonly #closing = new AbortController();

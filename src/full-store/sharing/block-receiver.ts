@@ -14,12 +14,11 @@ import { settlesWithin } from '../../platform/settles-within.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import { MemoryCommitter } from '../../txn/commit/committer.js';
 import { FOREIGN_ERASURE } from '../../features/erasure/erasure-plan.js';
-import { entryDecoder } from '../../features/encoding/stored-batches.js';
-import { logReadOptions } from '../recovery/recover-store.js';
+import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
+import type { FullParts } from '../full-parts.js';
 import { replaceHistory, replaceState } from '../restore.js';
 import { BatchApplier } from '../replication/batch-applier.js';
-import { readHistory, readState } from '../replication/read-state.js';
-import type { StoreParts } from '../full-parts.js';
+import { readHistory, readState } from '../../features/snapshots/read-state.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import type { WriterElection } from './writer-election.js';
 
@@ -35,7 +34,7 @@ export function isOutdatedRead(error: unknown): boolean {
 }
 
 export interface BlockReceiverParts {
-  readonly parts: StoreParts;
+  readonly parts: FullParts;
   readonly queue: CommitQueue;
   readonly log: BlockLog;
   readonly election: WriterElection;

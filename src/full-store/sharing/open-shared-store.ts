@@ -1,3 +1,4 @@
+import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
 import type { SharedLogPlan, Writers } from '../../log/blocks/shared-log.js';
@@ -7,21 +8,19 @@ import { settlesWithin } from '../../platform/settles-within.js';
 import { revertBatch } from '../../projections/tables/apply-batch.js';
 import { CommitQueue, type CommitQueueParts } from '../../txn/commit/commit-queue.js';
 import type { LogSharing } from '../../txn/commit/log-sharing.js';
-import { StateHashHistory } from '../../txn/metadata/state-hash-history.js';
-import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
 import { AppendedLog } from '../../features/erasure/erasure-log.js';
+import type { FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
 import { followStore } from '../projected/follow-store.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
 import { initializeLog } from '../recovery/initialize-log.js';
 import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
-import type { StoreSettings } from '../full-settings.js';
-import type { StoreParts } from '../full-parts.js';
 import { DurableWriter } from '../writers/durable-writer.js';
 import { SnapshotSchedule, type GrowthLimits } from '../writers/snapshot-schedule.js';
 import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { AppendTurns } from './append-turns.js';
 import { isOutdatedRead } from './block-receiver.js';
-import { startSharedEffects } from '../../features/effects/shared-effects.js';
+import { startSharedEffects } from './shared-effects.js';
 import { SharedStore } from './shared-store.js';
 import { SharedWriter } from './shared-writer.js';
 import { WriterElection } from './writer-election.js';
@@ -41,7 +40,7 @@ const SNAPSHOT_LIMITS: GrowthLimits = {
 };
 
 export async function openSharedStore(
-  settings: StoreSettings,
+  settings: FullSettings,
   plan: SharedLogPlan,
   pendingBytesMax: number,
 ): Promise<SharedStore> {
@@ -124,7 +123,7 @@ async function beginLog(log: BlockLog, writers: Writers): Promise<void> {
 type SharedStoreProject = ConstructorParameters<typeof SharedStore>[0]['project'];
 
 async function recover(
-  settings: StoreSettings,
+  settings: FullSettings,
   log: BlockLog,
   schedule: SnapshotSchedule,
   options: Pick<CommitQueueParts, 'durableLog' | 'sharing' | 'pendingBytesMax'>,
@@ -132,11 +131,11 @@ async function recover(
   const { idWindow, stateHash } = settings;
   for (let left = ATTEMPTS; ; left--) {
     let queue: CommitQueue | undefined;
-    const metadata = new StoreMetadata(idWindow, stateHash ? new StateHashHistory() : undefined);
+    const metadata = new StoredMetadata(idWindow, stateHash);
     try {
       const recovered = await recoverStore({
         ...{ settings, durableLog: log, schedule },
-        allMetadata: [metadata, new StoreMetadata(idWindow, undefined, metadata)],
+        allMetadata: [metadata, new StoredMetadata(idWindow, false, metadata)],
         createCommitter: (init) => (queue = new CommitQueue({ ...init, ...options, randomId: platform.lineage })),
       });
       return { ...recovered, queue: queue! };
@@ -149,7 +148,7 @@ async function recover(
 
 /** Undoes transactions that were not in the log when another process appended to it. */
 function revertPending(
-  { engine, transactions, allMetadata, projector, committer }: StoreParts,
+  { engine, transactions, allMetadata, projector, committer }: FullParts,
   batches: Parameters<LogSharing['revert']>[0],
 ): void {
   transactions.forbidDuring(() => {

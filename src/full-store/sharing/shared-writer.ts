@@ -11,7 +11,7 @@ import type { RestoreOptions } from '../types/options.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { runUpgrades } from '../../features/upgrades/run-upgrades.js';
 import type { DurableWriter } from '../writers/durable-writer.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import type { FullWriter } from '../writers/full-writer.js';
 import type { AppendTurns } from './append-turns.js';
 import { BlockReceiver, type BlockReceiverParts } from './block-receiver.js';
 import { sharedErasureLog } from './shared-erasure.js';
@@ -25,7 +25,7 @@ export interface SharedWriterParts extends BlockReceiverParts {
  * Commits to a log that other processes write to, too. Transactions that were not in the log yet when another process
  * appended are reverted, and run again on the new state.
  */
-export class SharedWriter implements StoreWriter {
+export class SharedWriter implements FullWriter {
   readonly #parts: SharedWriterParts;
   readonly #receiver: BlockReceiver;
   /** Calls that have not ended. */

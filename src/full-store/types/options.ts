@@ -11,19 +11,11 @@ import type { HistoryOptions } from '../../projections/history/retention.js';
 import type { ReadSnapshotOptions, VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { Projection } from '../../features/projections/definition/projection-types.js';
 import type { Effects } from '../../features/effects/effect-types.js';
-import type { Limits } from '../../txn/writes/write-context.js';
+import type { CoreOptions } from '../../store/store-options.js';
 import type { Upgrade } from '../../features/upgrades/upgrade.js';
 
-/** The limits of a strict store. */
-export interface Strict {
-  /** The number of consecutive rows that a `filter` may reject. */
-  readonly filterRows: number;
-}
-
 /** Options of `createStore`. */
-export interface StoreOptions<S extends Tables, E extends Events = NoEvents> extends Partial<Limits> {
-  /** The tables by name, each created by `table`. */
-  readonly tables: S;
+export interface StoreOptions<S extends Tables, E extends Events = NoEvents> extends CoreOptions<S> {
   /** The io-ts codec of each domain event's data, by event type. See `event` for types that have changed. */
   readonly events?: E;
   /** Tables and values that are derived from this store's batches, each created by `projection`. */
@@ -40,20 +32,11 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
    * Default: false.
    */
   readonly streamsAsState?: boolean | readonly string[];
-  /** How much history to keep. Default: the last 100,000 batches. */
-  readonly keep?: Keep;
   /**
    * How much of that history stays in memory as row versions. Default: all of it. Older states take less memory; `asOf`
    * reconstructs them from a checkpoint and the batches after it.
    */
   readonly history?: HistoryOptions;
-  /**
-   * The number of newest batches whose ids are remembered, at about 150 bytes per id that a caller gave. Default:
-   * 100,000.
-   */
-  readonly idWindow?: number;
-  /** Bytes of history that views and followers may pin beyond `keep`. Default: 256 MiB. */
-  readonly pinnedBytesMax?: number;
   /**
    * The most rows, and bytes in all rows, that all tables together may have, including those of projections. A
    * transaction that would exceed a limit fails with `BatchTooLarge`. Default: no limits.
@@ -86,23 +69,10 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
   /** Maintains the hash for `stateHash()`. Default: false, because it hashes two rows per change. */
   readonly stateHash?: boolean;
   /**
-   * Refuses queries that need an index: a `filter` that rejects more than `filterRows` consecutive rows throws
-   * `FilterRefused`. Default: no limit.
-   */
-  readonly strict?: Strict;
-  /**
-   * In development (the default), rows that you read are frozen and have copies of Dates and bytes, rows with accessors
-   * or with symbols as names are refused, and a fold that uses the clock, random numbers or timers throws `ImpureFold`,
-   * as in `purely`.
-   */
-  readonly mode?: 'development' | 'production';
-  /**
    * Runs folds twice on every n-th batch. If the results differ, the transaction fails with `ImpureFold`. Default:
    * never.
    */
   readonly checkPurity?: Sampling;
-  /** Returns milliseconds since 1970. Default: `Date.now`. Commit times never go back, even if the clock does. */
-  readonly clock?: () => number;
   /**
    * When rows of tables with `expires` are deleted. `timer`, the default: as soon as they expire. `transactions`: only
    * with the next transaction, in its batch and by its time, so that nothing else changes the store. Either way, no
@@ -114,13 +84,6 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
    * expire only after a call of `confirmClock()`. Default: an hour. No effect with `expiry: 'transactions'`.
    */
   readonly clockJumpMax?: number;
-  /** The lineage of the log. Default: a random id. */
-  readonly lineage?: string;
-  /**
-   * Receives errors that no caller can catch: those of subscribers, damaged snapshots or ones that cannot be saved, and
-   * failures of the log. Default: `console.error`.
-   */
-  readonly onError?: (error: unknown) => void;
 }
 
 /** Options of `openStore`. */

@@ -9,14 +9,14 @@ import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { LogRetention } from '../archive/log-retention.js';
 import { durableErasureLog, type AppendedLog, type ErasureLog } from '../../features/erasure/erasure-log.js';
+import type { FullParts } from '../full-parts.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
 import { replaceState, SnapshotRestore } from '../restore.js';
-import type { StoreParts } from '../full-parts.js';
 import { takeSnapshot } from '../../features/snapshots/take-snapshot.js';
 import type { RestoreOptions } from '../types/options.js';
 import { ClockCheck } from '../../store/clock-check.js';
+import type { FullWriter } from './full-writer.js';
 import type { SnapshotSchedule } from './snapshot-schedule.js';
-import type { StoreWriter } from '../../store/store-writer.js';
 
 export interface DurableWriterParts extends RecoveredStore {
   /** Appends the batches of transactions to `durableLog`. */
@@ -40,13 +40,13 @@ const SLICE_MS = 1.5;
 const BUSY_SLICE_MS = 3;
 
 /** Commits to a log outside the process: a transaction is over when that log has its batch. */
-export class DurableWriter implements StoreWriter {
-  readonly #parts: StoreParts;
+export class DurableWriter implements FullWriter {
+  readonly #parts: FullParts;
   readonly #queue: CommitQueue;
   readonly #durableLog: ByteLog;
   readonly #schedule: SnapshotSchedule;
   readonly #retention: LogRetention;
-  readonly readOlder: StoreWriter['readOlder'];
+  readonly readOlder: FullWriter['readOlder'];
   readonly #restores = new SerialQueue();
   /** Snapshots, restores and erasures of the log: one at a time. */
   readonly #logWork = new SerialQueue();

@@ -2,12 +2,12 @@ import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { FullParts } from '../full-parts.js';
 import { replaceState, SnapshotRestore } from '../restore.js';
-import type { StoreParts } from '../full-parts.js';
 import type { RestoreOptions } from '../types/options.js';
 import { ClockCheck } from '../../store/clock-check.js';
 import { memoryErasureLog, type ErasureLog } from '../../features/erasure/erasure-log.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import type { FullWriter } from './full-writer.js';
 
 /**
  * One transaction in so many is measured: two looks at the clock take a tenth of the time of a small one. A prime
@@ -16,14 +16,14 @@ import type { StoreWriter } from '../../store/store-writer.js';
 const SAMPLED = 127;
 
 /** Commits to a log in memory: a transaction is over when `transact` returns. */
-export class MemoryWriter implements StoreWriter {
-  readonly #parts: StoreParts;
+export class MemoryWriter implements FullWriter {
+  readonly #parts: FullParts;
   /** Restores and erasures. */
   readonly #restores = new SerialQueue();
   readonly erasureLog: ErasureLog;
   #untilSample = 1;
 
-  constructor(parts: StoreParts) {
+  constructor(parts: FullParts) {
     this.#parts = parts;
     this.erasureLog = memoryErasureLog(parts, (work) => this.#restores.run(work));
     parts.feed.add(new ClockCheck(parts));

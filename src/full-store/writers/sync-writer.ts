@@ -3,23 +3,23 @@ import { platform } from '../../platform/platform.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { ErasureLog } from '../../features/erasure/erasure-log.js';
-import type { StoreParts } from '../full-parts.js';
+import type { FullParts } from '../full-parts.js';
 import type { DurableWriter } from './durable-writer.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import type { FullWriter } from './full-writer.js';
 
 /** Commits to a log outside the process, which has the batch when `transact` returns. */
-export class SyncWriter implements StoreWriter {
-  readonly #parts: StoreParts;
+export class SyncWriter implements FullWriter {
+  readonly #parts: FullParts;
   readonly #queue: CommitQueue;
   /** Does all that may take several turns of the event loop. */
   readonly #writer: DurableWriter;
-  readonly commit: StoreWriter['commit'];
-  readonly readOlder: StoreWriter['readOlder'];
-  readonly restore: StoreWriter['restore'];
+  readonly commit: FullWriter['commit'];
+  readonly readOlder: FullWriter['readOlder'];
+  readonly restore: FullWriter['restore'];
   readonly saveSnapshot: DurableWriter['saveSnapshot'];
   readonly close: DurableWriter['close'];
 
-  constructor(parts: StoreParts, queue: CommitQueue, writer: DurableWriter) {
+  constructor(parts: FullParts, queue: CommitQueue, writer: DurableWriter) {
     this.#parts = parts;
     this.#queue = queue;
     this.#writer = writer;

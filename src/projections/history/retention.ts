@@ -75,6 +75,8 @@ export class Retention {
   isLogComplete = false;
   /** Called when history remains to be removed. */
   onMaintenanceNeeded: () => void = () => undefined;
+  /** Called after history was removed between transactions, so that what was derived from it can be dropped. */
+  onCompacted: (() => void) | undefined;
   /** Called before history is removed, so that pins with a limit of their own can be released. */
   onTrim: (() => void) | undefined;
 

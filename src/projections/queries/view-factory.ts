@@ -8,7 +8,6 @@ import { offsetOf, type Position } from '../../log/position.js';
 import type { Steps } from '../../platform/steps.js';
 import type { Engine } from '../tables/engine.js';
 import type { Retention } from '../history/retention.js';
-import type { StateReconstruction } from '../../features/past-states/state-reconstruction.js';
 import type { TrackedView } from './live/live-queries.js';
 import type { ReadSet } from './read-set.js';
 import { PinnedView, type PinnedState, type ViewFacade } from './view.js';
@@ -18,11 +17,8 @@ export interface ViewFactoryParts {
   readonly log: Log;
   readonly retained: RetainedLog;
   readonly retention: Retention;
-  readonly reconstruction: StateReconstruction;
   readonly classes: { readonly View: typeof ViewFacade };
   readonly reclaimer: Reclaimer;
-  /** Gives a new view its check, which throws if a table is not up to date at an offset. */
-  readonly incomplete: { tableCheck(): (table: string, offset: number) => void };
 }
 
 function keepPinned(): void {
@@ -34,6 +30,10 @@ export class ViewFactory implements Listener {
   readonly #parts: ViewFactoryParts;
   /** An unused view with its readers and iterators, which keeps their hidden classes: see v8-hidden-classes.ts. */
   shapes: readonly unknown[] = [];
+  /** Extension point: returns a state whose row versions are no longer in memory. Without it, there are none such. */
+  olderState: ((offset: number, pacer: Pacer) => Steps<PinnedState>) | undefined;
+  /** Extension point: gives a new view its check, which throws if a table is not up to date at an offset. */
+  tableCheck: (() => (table: string, offset: number) => void) | undefined;
   #now: { readonly view: PinnedView; readonly facade: ViewFacade } | undefined;
 
   constructor(parts: ViewFactoryParts) {
@@ -65,11 +65,11 @@ export class ViewFactory implements Listener {
   }
 
   *asOf(point: number | Date | Position, label: string, pacer: Pacer): Steps<ViewFacade> {
-    const { retained, retention, reconstruction } = this.#parts;
+    const { retained, retention } = this.#parts;
     const offset = point instanceof Date ? yield* this.#offsetAt(point, pacer) : offsetOf(retained, point);
     retained.checkState(offset, pacer);
     const isInMemory = offset >= retention.oldestInMemory;
-    return this.on(isInMemory ? retention.pinState(offset, label) : yield* reconstruction.rebuild(offset, pacer));
+    return this.on(isInMemory ? retention.pinState(offset, label) : yield* this.olderState!(offset, pacer));
   }
 
   /** A view of a state, which it releases when it is closed or garbage-collected. */
@@ -128,7 +128,7 @@ export class ViewFactory implements Listener {
   }
 
   #facadeOf(view: PinnedView): ViewFacade {
-    view.checkTable = this.#parts.incomplete.tableCheck();
+    view.checkTable = this.tableCheck?.();
     return new this.#parts.classes.View(view);
   }
 

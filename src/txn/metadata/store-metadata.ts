@@ -1,22 +1,16 @@
-import type { Row } from '../../codecs/definitions/index-definition.js';
-import type { TableSchema } from '../../codecs/schema/store-schema.js';
-import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
+import { type StateHash } from '../../codecs/values/state-hash.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
 import { hashedSequences, isHashedSequence } from '../../log/format/dependency-sequences.js';
 import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
-import { UnknownTables } from '../../features/encoding/unknown-tables.js';
 import { currentProjections, streamPrefixesIn } from './reserved-sequences.js';
 import { RecentTransactionIds } from './recent-transaction-ids.js';
-import type { StateHashHistory } from './state-hash-history.js';
 
 /** The metadata at one offset. */
-export interface MetadataContent {
+export interface CoreContent {
   /** The last value of each sequence. */
   readonly sequences: ReadonlyMap<string, number>;
   /** The last position of each event stream. */
   readonly streams: ReadonlyMap<string, number>;
-  /** The rows of tables that the definitions lack. */
-  readonly unknown: UnknownTables;
   /** The remembered ids that callers gave, oldest first. */
   readonly ids: Iterable<RememberedId>;
   /** The newest batch, if it is known. */
@@ -24,10 +18,21 @@ export interface MetadataContent {
 }
 
 /** The metadata to begin with, for example that of a snapshot. */
-export interface MetadataStart extends MetadataContent {
+export interface CoreStart extends CoreContent {
   readonly head: number;
   /** The hash of the rows, if state hashes are kept. */
   readonly rows?: StateHash | undefined;
+}
+
+/** Extension point: is told of each change of the state. */
+export interface MetadataHash {
+  /** Starts over with the hash of a state's rows. The rest of the state is added, then `finishReset` is called. */
+  reset(rows: StateHash): void;
+  finishReset(offset: number): void;
+  /** Replaces a value of the state by another; undefined for none. */
+  replace(of: string, before: unknown, after: unknown): void;
+  apply(batch: AnyBatch): void;
+  forgetPast(): void;
 }
 
 /**
@@ -37,7 +42,7 @@ export interface MetadataStart extends MetadataContent {
 export class StoreMetadata {
   readonly #idWindow: number;
   /** Undefined if state hashes are not kept. */
-  readonly hash: StateHashHistory | undefined;
+  readonly hash: MetadataHash | undefined;
   readonly #durable: StoreMetadata | undefined;
   #ids = new RecentTransactionIds();
   /** Generated ids that recovery found: the process that wrote them may not know the outcome. */
@@ -56,18 +61,12 @@ export class StoreMetadata {
   /** True if the map was given out by `capture`, and must be copied before it changes. */
   #sequencesCaptured = false;
   #streamsCaptured = false;
-  #unknown = new UnknownTables();
-  #unknownCaptured = false;
-  /** The batch that was decoded last of those that changed tables which the definitions lack. */
-  lastPartial = 0;
-  /** The readable batches that did so: their changes are incomplete. */
-  readonly partial = new Set<number>();
 
   /**
    * @param idWindow the number of newest batches whose ids are remembered
    * @param durable if this includes pending batches: the metadata of the durable ones, which remembers their ids
    */
-  constructor(idWindow: number, hash?: StateHashHistory, durable?: StoreMetadata) {
+  constructor(idWindow: number, hash?: MetadataHash, durable?: StoreMetadata) {
     this.#idWindow = idWindow;
     this.hash = hash;
     this.#durable = durable;
@@ -75,21 +74,18 @@ export class StoreMetadata {
   }
 
   /** Replaces everything. More ids may be given than are remembered here. */
-  reset({ head, sequences, streams, unknown, ids, newest, rows }: MetadataStart): void {
+  reset({ head, sequences, streams, ids, newest, rows }: CoreStart): void {
     this.#ids = new RecentTransactionIds(this.#durable === undefined ? ids : []);
     this.#ids.forgetUpTo(head - this.#idWindow);
     this.#recovered = new RecentTransactionIds();
     this.#newest = newest;
     this.#head = head;
-    this.partial.clear();
     this.#sequences = new Map(sequences);
     this.storedProjections = currentProjections(sequences);
     this.#useSettings([...sequences].filter(([name]) => name.startsWith(SETTING_PREFIX)));
     this.#sequencesCaptured = false;
     this.#streams = new Map(streams);
     this.#streamsCaptured = false;
-    this.#unknown = unknown;
-    this.#unknownCaptured = true;
     if (this.hash === undefined || rows === undefined) return;
     this.hash.reset(rows);
     for (const sequence of hashedSequences(sequences)) this.hash.replace('sequence', undefined, sequence);
@@ -106,6 +102,10 @@ export class StoreMetadata {
   /** The last position of each event stream. */
   get streams(): ReadonlyMap<string, number> {
     return this.#streams;
+  }
+
+  protected get head(): number {
+    return this.#head;
   }
 
   /** The newest batch, if it is known. */
@@ -204,26 +204,6 @@ export class StoreMetadata {
     this.#streams.set(stream, position);
   }
 
-  /** Applies a row change of a table that the definitions lack, unless its batch was applied before. */
-  changeUnknown(table: TableSchema, key: unknown, after: Row | undefined, offset: number): void {
-    this.lastPartial = offset;
-    if (offset <= this.#head) return;
-    if (this.#unknownCaptured) this.#unknown = this.#unknown.copy();
-    this.#unknownCaptured = false;
-    const before = this.#unknown.put(table, key, after);
-    this.hash?.replace(tableLabel(table.name), before, after);
-  }
-
-  /** Removes the rows of a table that has got a definition. */
-  forgetUnknown(table: string): void {
-    const rows = this.#unknown.rowsOf(table);
-    if (rows === undefined) return;
-    this.#unknown = this.#unknown.copy();
-    this.#unknown.delete(table);
-    this.#unknownCaptured = false;
-    for (const row of rows) this.hash?.replace(tableLabel(table), row, undefined);
-  }
-
   /**
    * Erases values from the metadata. @param batch returns a batch without them @param isGone whether a stream or an id
    * is named after one
@@ -244,14 +224,12 @@ export class StoreMetadata {
   }
 
   /** The current content, in constant time. It stays as it is while this changes. */
-  capture(): MetadataContent {
+  capture(): CoreContent {
     this.#sequencesCaptured = true;
     this.#streamsCaptured = true;
-    this.#unknownCaptured = true;
     return {
       sequences: this.#sequences,
       streams: this.#streams,
-      unknown: this.#unknown,
       ids: this.#ids.capture(),
       newest: this.#newest,
     };

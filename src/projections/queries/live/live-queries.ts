@@ -76,7 +76,6 @@ export class LiveQueries implements Listener {
 
   constructor(parts: LiveParts) {
     this.#parts = parts;
-    parts.feed.add(this);
   }
 
   get size(): number {

@@ -5,8 +5,8 @@ import { createStore, json, table } from '../../../../src/index.js';
 import { batchFormat } from '../../../../src/log/format/batch-schema.js';
 import { byteSearch, textOfKey } from '../../../../src/features/erasure/byte-search.js';
 import { Engine } from '../../../../src/projections/tables/engine.js';
-import { tableDefinitions } from '../../../../src/full-store/full-settings.js';
 import { currentSchema } from '../../../../src/codecs/evolution/current-schema.js';
+import { tableDefinitions } from '../../../../src/store/store-settings.js';
 
 const notes = table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' });
 const encode = (text: string): Uint8Array => {

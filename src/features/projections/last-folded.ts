@@ -1,7 +1,7 @@
-import { copyRows } from '../../features/snapshots/snapshot-loader.js';
+import { copyRows } from '../snapshots/snapshot-loader.js';
 import { versionSequence } from '../../txn/metadata/reserved-sequences.js';
-import type { StandaloneProjection } from '../../features/projections/build/standalone-projection.js';
-import type { StoreParts } from '../full-parts.js';
+import type { StandaloneProjection } from './build/standalone-projection.js';
+import type { ProjectionParts } from './projections-feature.js';
 
 /**
  * Loads the last state in which a projection was up to date, so that only the batches after it need to be folded. That
@@ -9,7 +9,10 @@ import type { StoreParts } from '../full-parts.js';
  *
  * @returns the offset of that state; undefined if there is none
  */
-export function loadLastFolded(parts: StoreParts, { definition, engine }: StandaloneProjection): number | undefined {
+export function loadLastFolded(
+  parts: ProjectionParts,
+  { definition, engine }: StandaloneProjection,
+): number | undefined {
   const { gaps, retention, reconstruction, allMetadata } = parts;
   const { name, version } = definition;
   const offset = gaps.openSince(name) - 1;

@@ -1,4 +1,4 @@
-import type { AnyBatch, Meta } from '../../log/batch.js';
+import type { AnyBatch, Meta } from './batch.js';
 
 /** Removes the values that an erasure has erased from data that were read before it. */
 export interface Erasure {

@@ -1,16 +1,16 @@
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import type { SharedLogPlan } from '../../log/blocks/shared-log.js';
-import { startEffects } from '../../full-store/compose-store.js';
-import type { OutboxProcessor } from './outbox-processor.js';
-import { OutboxWriter } from './outbox-writer.js';
-import type { StoreParts } from '../../full-store/full-parts.js';
-import { EffectLease } from './effect-lease.js';
-import type { SharedWriter } from '../../full-store/sharing/shared-writer.js';
-import type { WriterElection } from '../../full-store/sharing/writer-election.js';
+import { startEffects } from '../compose-store.js';
+import type { OutboxProcessor } from '../../features/effects/outbox-processor.js';
+import { OutboxWriter } from '../../features/effects/outbox-writer.js';
+import { EffectLease } from '../../features/effects/effect-lease.js';
+import type { FullParts } from '../full-parts.js';
+import type { SharedWriter } from './shared-writer.js';
+import type { WriterElection } from './writer-election.js';
 
 /** Runs the effects in the process that writes. If all of them do, a lease says which one. */
 export function startSharedEffects(
-  parts: StoreParts,
+  parts: FullParts,
   writer: SharedWriter,
   { log, plan, election }: { readonly log: BlockLog; readonly plan: SharedLogPlan; readonly election: WriterElection },
 ): OutboxProcessor | undefined {

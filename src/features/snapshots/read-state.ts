@@ -1,23 +1,26 @@
 import { StateHash, tableLabel } from '../../codecs/values/state-hash.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import type { EncodingParts } from '../encoding/encoding-feature.js';
+import { StoredMetadata, type MetadataStart } from '../encoding/stored-metadata.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { loadBatch, withReplacedRows } from '../../projections/tables/apply-batch.js';
 import { Engine } from '../../projections/tables/engine.js';
-import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
-import { loadNewestSnapshot, readBatches } from '../../features/encoding/stored-batches.js';
-import { checkUniqueKeys, logReadOptions } from '../recovery/recover-store.js';
-import type { ReplacementState } from '../restore.js';
-import type { StoreParts } from '../full-parts.js';
+import { logReadOptions, readBatches } from '../encoding/stored-batches.js';
+import { loadNewestSnapshot } from './newest-snapshot.js';
+import type { LoadedState } from './snapshot-loader.js';
+
+export type ReplacementState = Pick<LoadedState, 'engine' | 'head' | 'at'> & MetadataStart;
 
 /** Loads the newest snapshot and the batches after it into a new engine. */
 export async function readState(
-  { settings, engine: present }: Pick<StoreParts, 'settings' | 'engine'>,
+  { settings, engine: present }: Pick<EncodingParts, 'settings' | 'engine'>,
   source: ReadableLog,
 ): Promise<ReplacementState> {
   const { definitions, version } = present;
   const { filterRows, idWindow, stateHash } = settings;
-  const metadata = new StoreMetadata(idWindow);
+  const metadata = new StoredMetadata(idWindow);
   const recovery = logReadOptions(settings, source, currentSchema({ ...settings, definitions }), metadata);
   const empty = (): Engine => new Engine(definitions, filterRows, version);
   const loaded = await loadNewestSnapshot(recovery, empty);
@@ -43,7 +46,7 @@ export async function readState(
  * @returns undefined if the log no longer has them, so that only a newer state can be read
  */
 export async function readHistory(
-  parts: StoreParts,
+  parts: EncodingParts,
   source: ReadableLog,
 ): Promise<{ readonly state: ReplacementState; readonly history: readonly AnyBatch[] } | undefined> {
   const { head, floor } = parts.log;
@@ -71,4 +74,18 @@ function hashChanges(rows: StateHash, { changes }: AnyBatch): void {
     if (before !== undefined) rows.remove(tableLabel(table), before);
     if (after !== undefined) rows.add(tableLabel(table), after);
   }
+}
+
+/** Checks unique indexes: one may have been made unique after the batches were written. @throws `UniqueViolation` */
+export function checkUniqueKeys(engine: Engine): void {
+  const duplicate = engine.findDuplicate();
+  if (duplicate === undefined) return engine.stopTrackingDuplicates();
+  const { table, index, key, slot } = duplicate;
+  const { name } = index.plan;
+  throw new MemoirError(
+    'UniqueViolation',
+    `table ${table.name} has two rows with the key ${key.map(show).join(', ')} in the unique index ${name}: ` +
+      'open the log without `unique`, and correct the rows',
+    { table: table.name, index: name, key, row: table.rows.at(slot) },
+  );
 }

@@ -1,0 +1,143 @@
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import {
+  byName,
+  currentSchema,
+  type CurrentSchema,
+  type DroppedTables,
+  type StoreDefinitions,
+} from '../../codecs/evolution/current-schema.js';
+import { UnknownFieldShapes } from '../../codecs/evolution/unknown-field-shapes.js';
+import { json } from '../../codecs/json/json-codec.js';
+import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
+import { isObject } from '../../codecs/values/codec.js';
+import { copyGraph } from '../../codecs/values/copy-graph.js';
+import { batchFormat, type BatchFormat } from '../../log/format/batch-schema.js';
+import { SnapshotLayout } from '../../log/format/snapshot-layout.js';
+import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import type { Engine } from '../../projections/tables/engine.js';
+import type { StoreParts } from '../../store/store-parts.js';
+import type { StoreSettings } from '../../store/store-settings.js';
+import { BackgroundEncoder } from './background-encoder.js';
+import type { EncodedLog } from './encoded-log.js';
+import type { SegmentCodec } from './encoded-segment.js';
+import type { MetadataContent, StoredMetadata } from './stored-metadata.js';
+import { UnknownTables } from './unknown-tables.js';
+
+/** How rows become bytes, and how rows of other definitions are read. */
+export interface EncodingSettings extends StoreDefinitions {
+  readonly codec: ByteCodec;
+  readonly migrate: unknown;
+  readonly drop: DroppedTables;
+  readonly unknownFields: UnknownFieldShapes;
+  readonly stateHash: boolean;
+}
+
+/** The encodings under the current schema, which changes when a table is added. */
+export interface Encodings {
+  readonly written: () => BatchFormat;
+  /** The encoding of a snapshot with this content. */
+  readonly snapshotLayout: (content?: LayoutContent) => SnapshotLayout;
+}
+
+export interface EncodingParts extends StoreParts, Encodings {
+  readonly settings: StoreSettings & EncodingSettings;
+  readonly log: EncodedLog;
+  readonly metadata: StoredMetadata;
+  readonly allMetadata: readonly StoredMetadata[];
+}
+
+/** @throws `DefinitionInvalid` */
+export function encodingSettings(
+  { codec = json, migrate, drop }: { readonly codec?: ByteCodec; readonly migrate?: unknown; readonly drop?: unknown },
+  definitions: ReadonlyMap<string, TableDefinition>,
+): Omit<EncodingSettings, 'definitions' | 'events' | 'projections' | 'stateHash'> {
+  if (typeof codec !== 'object' || typeof (codec as Partial<ByteCodec> | null)?.coder !== 'function')
+    throw invalid('codec', `must be \`avro\` from memoir/avro, or left out for JSON, got ${show(codec)}`);
+  const unknownFields = new UnknownFieldShapes();
+  return { codec, migrate: copyGraph(migrate), drop: droppedTables(drop, definitions), unknownFields };
+}
+
+/** @throws `DefinitionInvalid` */
+function droppedTables(given: unknown, definitions: ReadonlyMap<string, TableDefinition>): DroppedTables {
+  if (given === undefined) return new Set();
+  if (given === 'all') return { has: () => true };
+  if (!Array.isArray(given) || given.some((name) => typeof name !== 'string'))
+    throw invalid('drop', `must be a list of table names, or 'all', got ${show(given)}`);
+  const defined = given.find((name: string) => definitions.has(name)) as string | undefined;
+  if (defined !== undefined)
+    throw invalid('drop', `the table ${defined} is defined: remove its definition, or leave it out of \`drop\``);
+  return new Set(given as string[]);
+}
+
+/** Marks the tables whose older rows are converted by `migrate`. */
+export function markMigrated(
+  definitions: ReadonlyMap<string, TableDefinition>,
+  migrate: unknown,
+): ReadonlyMap<string, TableDefinition> {
+  if (!isObject(migrate)) return definitions;
+  return new Map(
+    [...definitions].map(([name, definition]): [string, TableDefinition] => [
+      name,
+      { ...definition, isMigrated: Object.hasOwn(migrate, name) },
+    ]),
+  );
+}
+
+/** Encodes old batches in memory, under the schema that is current at that time. */
+export function addEncoding({ settings, log, feed, written }: EncodingParts): void {
+  const codec = (): SegmentCodec => {
+    const { encoder, decoder, schema } = written();
+    const { fingerprint } = schema;
+    return { encode: (batch) => encoder.encode(batch), decoder, fingerprint, frozen: settings.development };
+  };
+  feed.add(new BackgroundEncoder({ log, codec, elapsed: platform.elapsed, pause: platform.pause }));
+}
+
+export function createEncodings(settings: EncodingSettings, engine: Engine): Encodings {
+  const { codec } = settings;
+  const written = cachedBySchema(engine, settings, (schema) => batchFormat(codec, schema));
+  const current = cachedBySchema(engine, settings, (schema) => schema);
+  const plain = cachedBySchema(engine, settings, (schema) => new SnapshotLayout(codec, schema));
+  const withStreams = cachedBySchema(engine, settings, (schema) => snapshotLayoutFor(codec, schema, ONE_STREAM));
+  const snapshotLayout = (content = NO_CONTENT): SnapshotLayout => {
+    if (!content.unknown.isEmpty) return snapshotLayoutFor(codec, current(), content);
+    return content.streams.size > 0 ? withStreams() : plain();
+  };
+  return { written, snapshotLayout };
+}
+
+/** The part of a snapshot's content that its schema depends on. */
+type LayoutContent = Pick<MetadataContent, 'streams' | 'unknown'>;
+
+const NO_CONTENT: LayoutContent = { streams: new Map(), unknown: new UnknownTables() };
+const ONE_STREAM: LayoutContent = { ...NO_CONTENT, streams: new Map([['', 1]]) };
+
+/**
+ * The encoding of a snapshot with this content. It records the heads of streams even if their event types have been
+ * removed, so it needs the event section.
+ */
+export function snapshotLayoutFor(
+  codec: ByteCodec,
+  { tables, events, unknownFields }: CurrentSchema,
+  { streams, unknown }: LayoutContent,
+): SnapshotLayout {
+  const all = [...(unknownFields?.addTo(tables) ?? tables), ...unknown.schemas()].sort(byName);
+  return new SnapshotLayout(codec, { tables: all, events: events ?? (streams.size > 0 ? [] : undefined) });
+}
+
+/** Caches a value that depends on the schema. It is computed again after a table was added. */
+function cachedBySchema<A>(engine: Engine, settings: EncodingSettings, compute: (schema: CurrentSchema) => A): () => A {
+  const { unknownFields } = settings;
+  let tables = 0;
+  let fields = 0;
+  let cached: A | undefined;
+  return () => {
+    if (cached === undefined || tables !== engine.tables.size || fields !== unknownFields.version) {
+      [tables, fields] = [engine.tables.size, unknownFields.version];
+      const today = currentSchema({ ...settings, definitions: engine.definitions });
+      cached = compute({ ...today, tables: unknownFields.addTo(today.tables) });
+    }
+    return cached;
+  };
+}

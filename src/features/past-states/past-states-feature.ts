@@ -1,0 +1,49 @@
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import type { HistorySettings } from '../../projections/history/retention.js';
+import { limitOrDefault } from '../../store/store-settings.js';
+import type { EncodingParts } from '../encoding/encoding-feature.js';
+import { StateReconstruction } from './state-reconstruction.js';
+
+interface PastStates {
+  readonly reconstruction: StateReconstruction;
+}
+
+export type PastStateParts = EncodingParts & PastStates;
+
+/** Lets views show states whose row versions are no longer in memory. */
+export function addPastStates(parts: EncodingParts): PastStates {
+  const { settings, views, retention } = parts;
+  const { history, codec, development, onError } = settings;
+  const reconstruction = new StateReconstruction({
+    ...parts,
+    layout: parts.snapshotLayout,
+    history,
+    codec,
+    development,
+    onError,
+    scheduler: platform,
+    // Fields that only old checkpoints have must not become part of what the store writes.
+    schema: (definitions) => ({ ...currentSchema({ ...settings, definitions }), unknownFields: undefined }),
+  });
+  views.olderState = (offset, pacer) => reconstruction.rebuild(offset, pacer);
+  retention.onCompacted = () => reconstruction.trim();
+  return { reconstruction };
+}
+
+/** Checks the option `history`. @throws `DefinitionInvalid` */
+export function historySettings(history: unknown = {}): HistorySettings {
+  if (typeof history !== 'object' || history === null)
+    throw invalid('history', `must be { batches, checkpointEvery }, got ${show(history)}`);
+  for (const name of Object.keys(history)) {
+    if (!['batches', 'checkpointEvery'].includes(name))
+      throw invalid(`history.${name}`, 'unknown option: use batches, checkpointEvery');
+  }
+  const given = history as { readonly batches?: unknown; readonly checkpointEvery?: unknown };
+  const batches = limitOrDefault('history.batches', given.batches, Infinity);
+  if (given.checkpointEvery === undefined) return { batches };
+  const checkpointEvery = limitOrDefault('history.checkpointEvery', given.checkpointEvery, 0);
+  if (checkpointEvery === 0) throw invalid('history.checkpointEvery', 'must be a whole number from 1, got 0');
+  return { batches, checkpointEvery };
+}

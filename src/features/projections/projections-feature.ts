@@ -1,0 +1,45 @@
+import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { isCount } from '../../store/store-settings.js';
+import type { EventSettings } from '../events/events-feature.js';
+import type { PastStateParts } from '../past-states/past-states-feature.js';
+import { IncompleteStates } from './build/incomplete-states.js';
+import { ProjectionGaps } from './build/projection-gaps.js';
+import type { ProjectionDefinition } from './definition/projection.js';
+import { Projector } from './projector.js';
+
+export interface ProjectionSettings {
+  /** Each projection comes after those whose tables it reads. Their tables are among the definitions. */
+  readonly projections: readonly ProjectionDefinition[];
+  /** Folds run twice on every n-th batch; 0 for never. */
+  readonly purityCheckEvery: number;
+}
+
+interface Projections {
+  /** Undefined if the store has no projections. */
+  readonly projector: Projector | undefined;
+  readonly gaps: ProjectionGaps;
+  readonly incomplete: IncompleteStates;
+}
+
+type Needed = PastStateParts & { readonly settings: ProjectionSettings & EventSettings };
+export type ProjectionParts = Needed & Projections;
+
+/** Folds projections in each transaction. @param known the gaps that recovery has found */
+export function addProjections(parts: Omit<Needed, 'reconstruction'>, known: ProjectionGaps | undefined): Projections {
+  const { settings, log, metadata, views } = parts;
+  const { projections } = settings;
+  const projector = projections.length === 0 ? undefined : new Projector(projections, settings);
+  const gaps = known ?? new ProjectionGaps(projections);
+  const incomplete = new IncompleteStates({ log, metadata, projections, check: gaps.check.bind(gaps) });
+  Object.assign(parts.transactionParts, { projector });
+  views.tableCheck = () => incomplete.tableCheck();
+  return { projector, gaps, incomplete };
+}
+
+/** Checks the option `checkPurity`. @throws `DefinitionInvalid` */
+export function purityCheckInterval(given: unknown): number {
+  if (given === undefined) return 0;
+  const every = typeof given === 'object' ? given && Reflect.get(given, 'every') : undefined;
+  if (isCount(every) && every > 0 && Object.keys(given as object).length === 1) return every;
+  throw invalid('checkPurity', `must be such as { every: 100 }, got ${show(given)}`);
+}

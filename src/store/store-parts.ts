@@ -1,0 +1,165 @@
+import { Feed } from '../log/memory/feed.js';
+import type { MemoryLog } from '../log/memory/memory-log.js';
+import { RetainedLog } from '../log/retained-log.js';
+import { Streams } from '../log/streams/streams.js';
+import { Subscribers } from '../log/streams/subscribers.js';
+import { platform } from '../platform/platform.js';
+import { BackgroundTrim } from '../projections/history/background-trim.js';
+import { Retention } from '../projections/history/retention.js';
+import { ConflictCheck } from '../projections/queries/live/conflict-check.js';
+import { LiveQueries, type TrackedView } from '../projections/queries/live/live-queries.js';
+import type { ReadSet } from '../projections/queries/read-set.js';
+import { ViewFactory } from '../projections/queries/view-factory.js';
+import { PinnedView } from '../projections/queries/view.js';
+import type { Engine } from '../projections/tables/engine.js';
+import { ChangedKeys } from '../txn/changed-keys.js';
+import type { Committer } from '../txn/commit/committer.js';
+import type { TrackReads } from '../txn/expectation.js';
+import { FacadeClasses } from '../txn/facade-classes.js';
+import type { StoreMetadata } from '../txn/metadata/store-metadata.js';
+import { TransactionRunner, type TransactionRunnerParts } from '../txn/transaction-runner.js';
+import type { StoreSettings } from './store-settings.js';
+
+/** What differs between a store in memory and one with a log outside the process. */
+export interface StorePartsInit {
+  readonly settings: StoreSettings;
+  readonly engine: Engine;
+  readonly log: MemoryLog;
+  readonly retained?: RetainedLog;
+  /** Metadata of the batches that readers can see. */
+  readonly metadata: StoreMetadata;
+  /** For a durable log: metadata that includes the pending batches. Default: `metadata`. */
+  readonly pending?: StoreMetadata;
+  readonly createCommitter: (feed: Feed, retention: Retention) => Committer;
+  /** The event types by which streams can be filtered. */
+  readonly eventTypes?: Iterable<string>;
+  readonly runnerParts: (
+    parts: Pick<StoreParts, 'retained' | 'committer'>,
+  ) => Pick<
+    TransactionRunnerParts,
+    'events' | 'projector' | 'outbox' | 'upgrades' | 'erasures' | 'openStream' | 'streamState' | 'lineage' | 'expirer'
+  >;
+}
+
+/** The parts that every store has. */
+export interface StoreParts {
+  readonly settings: StoreSettings;
+  readonly engine: Engine;
+  /** The batches in memory. */
+  readonly log: MemoryLog;
+  /** Those and the older ones of a log outside the process. */
+  readonly retained: RetainedLog;
+  readonly retention: Retention;
+  readonly metadata: StoreMetadata;
+  /** `metadata` and, for a durable log, the metadata that includes pending batches. */
+  readonly allMetadata: readonly StoreMetadata[];
+  readonly transactions: TransactionRunner;
+  /** What `transactions` consists of. */
+  readonly transactionParts: TransactionRunnerParts;
+  readonly committer: Committer;
+  readonly feed: Feed;
+  readonly views: ViewFactory;
+  readonly liveQueries: LiveQueries;
+  readonly streams: Streams;
+  readonly subscribers: Subscribers;
+  /** Shows a table that was added to the engine to views, transactions and streams. */
+  readonly onTableAdded: (name: string) => void;
+}
+
+/** Creates the parts of a store and connects them. @param addFeatures returns the parts with those of the features */
+export function createStoreParts<P>(init: StorePartsInit, addFeatures: (parts: StoreParts) => P): P {
+  const { settings, engine, log, metadata, pending = metadata, retained = new RetainedLog(log) } = init;
+  const { clock, onError, development } = settings;
+  const { reclaimer, steadyClock, idle } = platform;
+  const feed = new Feed(log, onError);
+  const subscribers = new Subscribers();
+  const retention = new Retention(engine, log, { ...settings, steadyClock });
+  const trimming = new BackgroundTrim({
+    retention,
+    trim: () => retention.onCompacted?.(),
+    idle,
+    isClosed: () => feed.closed,
+  });
+  retention.onMaintenanceNeeded = () => trimming.start();
+  const tables = new Set(engine.tables.keys());
+  const classes = new FacadeClasses(tables, [...settings.derivedTables], development);
+  const views = new ViewFactory({ engine, log, retained, retention, classes, reclaimer });
+  const liveQueries = new LiveQueries({ log, feed, views, subscribers, onError });
+  const streams = createStreams(
+    { settings, log, feed, subscribers, retention },
+    { tables, events: new Set(init.eventTypes) },
+  );
+  const committer = init.createCommitter(feed, retention);
+  const shared = { settings, engine, log, retained, retention, committer };
+  const transactionParts: TransactionRunnerParts = {
+    ...shared,
+    ...init.runnerParts(shared),
+    clock,
+    classes,
+    development,
+    metadata: pending,
+    limits: settings,
+    trackReads: readTracker({ ...shared, liveQueries }, classes),
+    changedKeys: new ChangedKeys(log, committer),
+  };
+  const transactions = new TransactionRunner(transactionParts);
+  const allMetadata = pending === metadata ? [metadata] : [metadata, pending];
+  const onTableAdded = (name: string): void => {
+    tables.add(name);
+    classes.add(name);
+    views.reset();
+  };
+  const reading = { feed, views, liveQueries, streams, subscribers };
+  feed.add(views);
+  const parts = addFeatures({
+    ...shared,
+    ...reading,
+    metadata,
+    allMetadata,
+    transactions,
+    transactionParts,
+    onTableAdded,
+  });
+  // Last, so that subscribers find the listeners of features up to date.
+  feed.add(liveQueries);
+  return parts;
+}
+
+/** @param known the names by which streams can be filtered, including those of tables that are added later */
+function createStreams(
+  {
+    settings,
+    log,
+    feed,
+    subscribers,
+    retention,
+  }: Pick<StoreParts, 'settings' | 'log' | 'feed' | 'subscribers' | 'retention'>,
+  known: Readonly<Record<'tables' | 'events', ReadonlySet<string>>>,
+): Streams {
+  return new Streams({
+    log,
+    feed,
+    subscribers,
+    known,
+    onError: settings.onError,
+    development: settings.development,
+    pin: (label, place) => retention.pinBatches(label, place),
+    watch: (target, release) => platform.reclaimer.watch(target, release),
+  });
+}
+
+/** Records what a query reads from the newest state, pending batches included, to detect later conflicts with it. */
+function readTracker(
+  { engine, log, committer, liveQueries }: Pick<StoreParts, 'engine' | 'log' | 'committer' | 'liveQueries'>,
+  classes: FacadeClasses,
+): TrackReads {
+  return (query) => {
+    const { version, head: offset } = committer;
+    const state = { version, offset, tables: engine.tables, release: () => undefined };
+    const open = (reads: ReadSet): TrackedView => {
+      const view = new PinnedView(engine, state, log.lineage, reads);
+      return { view, facade: new classes.View(view) };
+    };
+    return new ConflictCheck(liveQueries.readsOf(query, open));
+  };
+}
