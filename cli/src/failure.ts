@@ -1,4 +1,4 @@
-import { messageOf, type MemoirError } from 'memoir';
+import type { MemoirError } from 'memoir';
 
 /** The exit codes of all commands. */
 export const EXIT = {
@@ -37,38 +37,4 @@ export class Failure extends Error {
 /** An error of memoir. The program's own copy of memoir throws other classes, so the name decides. */
 export function isMemoirError(error: unknown): error is MemoirError {
   return error instanceof Error && error.name === 'MemoirError' && 'code' in error;
-}
-
-/** Turns any error into an exit code and a sentence. */
-export function failureOf(error: unknown): Failure {
-  if (error instanceof Failure) return error;
-  if (!isMemoirError(error)) return new Failure(EXIT.failed, messageOf(error));
-  switch (error.code) {
-    case 'Damaged': {
-      const advice = 'Run "memoir verify" for a report, and "memoir repair" to keep what is intact';
-      return new Failure(EXIT.damaged, `${sentenceOf(error)}. ${advice}`);
-    }
-    case 'LogLocked':
-      return new Failure(EXIT.locked, error.message);
-    case 'FormatUnknown':
-      return new Failure(EXIT.unreadable, error.message);
-    case 'SchemaIncompatible':
-      return new Failure(EXIT.unreadable, `${error.message}. Pass them with --definitions`);
-    // `undo` is refused if rows have changed since.
-    case 'Conflict':
-      return new Failure(EXIT.refused, error.message);
-    case 'OffsetCompacted':
-    case 'OffsetInFuture':
-    case 'LogNotEmpty':
-    case 'OptionInvalid':
-    case 'DefinitionInvalid':
-      return new Failure(EXIT.usage, sentenceOf(error));
-    default:
-      return new Failure(EXIT.failed, error.message);
-  }
-}
-
-/** The message without advice to call functions of the library. */
-function sentenceOf({ message }: Error): string {
-  return message.replace(/([.,] [Cc]all|: pass) `.*$/s, '');
 }

@@ -17,11 +17,23 @@ import { verifyCommand } from './commands/verify.js';
 import { EXIT_CODES } from './failure.js';
 import type { Terminal } from './output/terminal.js';
 
-/** All commands, in the order of `memoir --help`. To add one, give it a file in `commands`, and list it here. */
+/** All commands, in the order of `memoir --help`. Each has its syntax in `commands`, and its work in `actions`. */
 const COMMANDS = [
-  ...[infoCommand, rowsCommand, historyCommand, logCommand, diffCommand, studioCommand, exportCommand, importCommand],
+  infoCommand,
+  rowsCommand,
+  historyCommand,
+  logCommand,
+  diffCommand,
+  studioCommand,
+  exportCommand,
+  importCommand,
   undoCommand,
-  ...[verifyCommand, repairCommand, compactCommand, backupCommand, restoreCommand, lockCommand],
+  verifyCommand,
+  repairCommand,
+  compactCommand,
+  backupCommand,
+  restoreCommand,
+  lockCommand,
 ];
 
 /** @param write receives the text of `--help` */

@@ -1,6 +1,6 @@
 import { CommanderError } from 'commander';
 
-import { EXIT, failureOf } from './failure.js';
+import { EXIT } from './failure.js';
 import { createProgram } from './program.js';
 import type { Terminal } from './output/terminal.js';
 
@@ -14,6 +14,8 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
   } catch (error) {
     // Commander has said what is wrong.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
+    // It imports memoir, which `--help` must not load.
+    const { failureOf } = await import('./error-report.js');
     const { exitCode, message } = failureOf(error);
     terminal.warn(`memoir: ${message}`);
     return exitCode;

@@ -1,18 +1,9 @@
 import { Command } from 'commander';
-import { equalPlain } from 'memoir';
 
-import { changesOf, ChangeJson, changeText, keyId, type AnyChange } from '../output/changes.js';
+import { lazyAction } from '../lazy-action.js';
 import { definitionsOption, jsonOption } from '../options/command-options.js';
 import { examples } from '../options/examples.js';
-import { EXIT, Failure } from '../failure.js';
-import { Source } from '../data/source.js';
-import { LineWriter, printable, type Terminal } from '../output/terminal.js';
-
-interface Options {
-  readonly table?: string;
-  readonly definitions?: string;
-  readonly json?: boolean;
-}
+import type { Terminal } from '../output/terminal.js';
 
 export function diffCommand(terminal: Terminal): Command {
   return new Command('diff')
@@ -30,43 +21,5 @@ export function diffCommand(terminal: Terminal): Command {
         'What did the night job do?': 'memoir diff ./data 2026-03-01T01:00 2026-03-01T05:00 --table tasks',
       }),
     )
-    .action(async (dir: string, first: string, second: string | undefined, options: Options) => {
-      const source = await Source.open(terminal, dir, options.definitions);
-      if (options.table !== undefined) source.table(options.table);
-      const from = await source.offsetAt(first);
-      const to = second === undefined ? source.summary.head : await source.offsetAt(second);
-      const json = new ChangeJson(source.schema);
-      const lines = new LineWriter(terminal);
-      for (const change of await differences(source, from, to)) {
-        if (options.table !== undefined && change.table !== options.table) continue;
-        await lines.line(
-          options.json === true ? JSON.stringify(json.change(change)) : printable(changeText(terminal, change)),
-        );
-      }
-      await lines.end();
-    });
-}
-
-/** The net changes from one state to another, which may be older. */
-async function differences(source: Source, from: number, to: number): Promise<readonly AnyChange[]> {
-  const { floor, head } = source.summary;
-  const [start, end] = from <= to ? [from, to] : [to, from];
-  if (start < floor - 1 || end > head)
-    throw new Failure(EXIT.usage, `${source.dir} has the states from ${floor - 1} to ${head}, not ${start} to ${end}`);
-  const net = new Map<string, Pick<AnyChange, 'table' | 'key' | 'before' | 'after'>>();
-  if (start < end)
-    for await (const batch of source.batches({ from: start + 1 })) {
-      if (batch.offset > end) break;
-      for (const { table, key, before, after } of changesOf(batch)) {
-        const id = `${table}\0${keyId(key)}`;
-        net.set(id, { table, key, before: net.has(id) ? net.get(id)!.before : before, after });
-      }
-    }
-  return [...net.values()].flatMap(({ table, key, ...rows }) => {
-    const [before, after] = from <= to ? [rows.before, rows.after] : [rows.after, rows.before];
-    if (equalPlain(before, after)) return [];
-    return [
-      { table, key, kind: before === undefined ? 'insert' : after === undefined ? 'delete' : 'update', before, after },
-    ];
-  });
+    .action(lazyAction(terminal, async () => (await import('../actions/diff.js')).runDiff));
 }

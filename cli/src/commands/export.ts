@@ -1,17 +1,9 @@
 import { Command, Option } from 'commander';
 
+import { lazyAction } from '../lazy-action.js';
 import { definitionsOption } from '../options/command-options.js';
 import { examples } from '../options/examples.js';
-import { Source } from '../data/source.js';
-import { writeTable, type Format } from '../output/table-file.js';
 import type { Terminal } from '../output/terminal.js';
-
-interface Options {
-  readonly format: Format;
-  readonly at?: string;
-  readonly bom?: boolean;
-  readonly definitions?: string;
-}
 
 export function exportCommand(terminal: Terminal): Command {
   return new Command('export')
@@ -33,11 +25,5 @@ export function exportCommand(terminal: Terminal): Command {
           'memoir export ./data tasks --format ndjson --at 1200 > tasks.ndjson',
       }),
     )
-    .action(async (dir: string, name: string, { format, at, bom = false, definitions }: Options) => {
-      const source = await Source.open(terminal, dir, definitions);
-      const table = source.table(name);
-      const offset = at === undefined ? undefined : await source.offsetAt(at);
-      if (bom) await terminal.write('\ufeff');
-      await source.rows(name, offset, (rows) => writeTable(terminal, table, rows, format));
-    });
+    .action(lazyAction(terminal, async () => (await import('../actions/export.js')).runExport));
 }

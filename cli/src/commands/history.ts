@@ -1,17 +1,9 @@
 import { Command } from 'commander';
 
-import { ChangeJson, changeText } from '../output/changes.js';
+import { lazyAction } from '../lazy-action.js';
 import { definitionsOption, jsonOption } from '../options/command-options.js';
 import { examples } from '../options/examples.js';
-import { encodePlain } from '../output/json-values.js';
-import { parseKey } from '../options/key-arguments.js';
-import { Source } from '../data/source.js';
-import { LineWriter, printable, type Terminal } from '../output/terminal.js';
-
-interface Options {
-  readonly definitions?: string;
-  readonly json?: boolean;
-}
+import type { Terminal } from '../output/terminal.js';
 
 export function historyCommand(terminal: Terminal): Command {
   return new Command('history')
@@ -28,38 +20,5 @@ export function historyCommand(terminal: Terminal): Command {
         'A row whose key has two parts': 'memoir history ./data stock paris 17',
       }),
     )
-    .action(async (dir: string, name: string, parts: readonly string[], options: Options) => {
-      const source = await Source.open(terminal, dir, options.definitions);
-      const table = source.table(name);
-      const tuple = parseKey(table, parts);
-      const key = table.bare ? tuple[0] : tuple;
-      const json = new ChangeJson(source.schema);
-      const lines = new LineWriter(terminal);
-      const history = await source.history(name, key);
-      for (const { offset, at: time, meta, kind, before, after } of history) {
-        const at = new Date(time).toISOString();
-        if (options.json === true)
-          await lines.line(
-            JSON.stringify({
-              offset,
-              at,
-              meta: encodePlain(meta),
-              kind,
-              before: json.row(name, before),
-              after: json.row(name, after),
-            }),
-          );
-        else {
-          const actor = typeof meta['actor'] === 'string' ? `  ${meta['actor']}` : '';
-          await lines.line(
-            printable(`${offset}  ${at}${actor}  ${changeText(terminal, { table: name, key, kind, before, after })}`),
-          );
-        }
-      }
-      await lines.end();
-      const { floor, head } = source.summary;
-      if (history.length === 0)
-        terminal.warn(`memoir: no batch from ${floor} to ${head} changes ${name} ${parts.join(' ')}`);
-      else if (floor > 1) terminal.warn(`memoir: earlier changes may be missing: ${dir} begins with batch ${floor}`);
-    });
+    .action(lazyAction(terminal, async () => (await import('../actions/history.js')).runHistory));
 }

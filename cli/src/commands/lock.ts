@@ -1,20 +1,9 @@
-import { setTimeout } from 'node:timers/promises';
-
 import { Command } from 'commander';
-import { fileLog, type LogSummary } from 'memoir/log/file';
 
+import { lazyAction } from '../lazy-action.js';
 import { jsonOption } from '../options/command-options.js';
 import { examples } from '../options/examples.js';
-import { inspectFolder } from '../data/folder.js';
-import { printable, type Terminal } from '../output/terminal.js';
-
-interface Options {
-  readonly takeOver?: boolean;
-  readonly json?: boolean;
-}
-
-/** A writer sends a heartbeat each second. */
-const HEARTBEATS_MS = 2500;
+import type { Terminal } from '../output/terminal.js';
 
 export function lockCommand(terminal: Terminal): Command {
   return new Command('lock')
@@ -29,25 +18,5 @@ export function lockCommand(terminal: Terminal): Command {
         'Its process hangs, and another one must start': 'memoir lock ./data --take-over',
       }),
     )
-    .action(async (dir: string, { takeOver = false, json = false }: Options) => {
-      const { writer, isRunning } = await findWriter(dir);
-      if (takeOver && writer !== undefined) await (await fileLog({ dir, takeOver }).open()).close();
-      if (json)
-        return await terminal.write(`${JSON.stringify({ writer: writer && { ...writer, isRunning }, takeOver })}\n`);
-      if (writer === undefined) return await terminal.write(`${dir} is free\n`);
-      const owner = `process ${writer.pid} on ${printable(writer.host)}`;
-      const state = isRunning ? 'has it open for writing' : 'ended without closing it; the next program can open it';
-      await terminal.write(takeOver ? `${dir} is free; ${owner} had it\n` : `${owner} ${state}\n`);
-    });
-}
-
-/** If only heartbeats can tell whether the writer runs, waits for some. */
-async function findWriter(
-  dir: string,
-): Promise<{ readonly writer: LogSummary['writer']; readonly isRunning: boolean }> {
-  const { writer } = await inspectFolder(dir);
-  if (writer === undefined || writer.isRunning !== undefined) return { writer, isRunning: writer?.isRunning === true };
-  await setTimeout(HEARTBEATS_MS);
-  const later = (await inspectFolder(dir)).writer;
-  return { writer: later, isRunning: later !== undefined && later.beat !== writer.beat };
+    .action(lazyAction(terminal, async () => (await import('../actions/lock.js')).runLock));
 }

@@ -1,22 +1,14 @@
 import { Command } from 'commander';
-import type { Condition } from 'memoir/inspector';
 
+import { lazyAction } from '../lazy-action.js';
 import { countOption, definitionsOption, jsonOption } from '../options/command-options.js';
 import { examples } from '../options/examples.js';
-import { JsonValues } from '../output/json-values.js';
-import { fieldsOf, type Row } from '../data/schema.js';
-import { Source } from '../data/source.js';
-import { LineWriter, type Terminal } from '../output/terminal.js';
-import { printTable, textOf } from '../output/text-table.js';
-import { parseWhere, WHERE_HELP } from '../options/where.js';
+import type { Terminal } from '../output/terminal.js';
 
-interface Options {
-  readonly where?: string;
-  readonly at?: string;
-  readonly limit?: number;
-  readonly definitions?: string;
-  readonly json?: boolean;
-}
+/** Such as `queue = 'mail' and (priority >= 5 or not done = true)`. It is parsed, and never run as code. */
+const WHERE_HELP = `Conditions: FIELD = VALUE, also with != < <= > >=; FIELD contains VALUE, for text and lists;
+FIELD is null, FIELD is missing, FIELD is not missing; joined by "and", "or", "not" and parentheses.
+A field within an object is "address.city". Put text with spaces in single quotes.`;
 
 export function rowsCommand(terminal: Terminal): Command {
   return new Command('rows')
@@ -37,36 +29,5 @@ export function rowsCommand(terminal: Terminal): Command {
         'All rows, for another program': 'memoir rows ./data tasks --json | jq .title',
       }),
     )
-    .action(async (dir: string, name: string, options: Options) => {
-      const source = await Source.open(terminal, dir, options.definitions);
-      const { row } = source.table(name);
-      const columns = fieldsOf(row).map((field) => field.name);
-      const condition = options.where === undefined ? () => true : parseWhere(options.where, columns);
-      const at = options.at === undefined ? undefined : await source.offsetAt(options.at);
-      await source.rows(name, at, async (rows) => {
-        const found = selected(rows, condition, options.limit);
-        if (options.json === true) return await printJson(terminal, new JsonValues(row), found);
-        await printTable(terminal, columns, cellsOf(found, columns));
-      });
-    });
-}
-
-function* selected(rows: Iterable<Row>, condition: Condition, limit = Infinity): Generator<Row> {
-  let left = limit;
-  if (left === 0) return;
-  for (const row of rows) {
-    if (!condition(row)) continue;
-    yield row;
-    if (--left === 0) return;
-  }
-}
-
-function* cellsOf(rows: Iterable<Row>, columns: readonly string[]): Generator<readonly string[]> {
-  for (const row of rows) yield columns.map((name) => textOf(row[name]));
-}
-
-async function printJson(terminal: Terminal, values: JsonValues, rows: Iterable<Row>): Promise<void> {
-  const lines = new LineWriter(terminal);
-  for (const row of rows) await lines.line(JSON.stringify(values.toJson(row)));
-  await lines.end();
+    .action(lazyAction(terminal, async () => (await import('../actions/rows.js')).runRows));
 }

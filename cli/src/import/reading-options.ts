@@ -1,14 +1,7 @@
-import { extname } from 'node:path';
-
 import { InvalidArgumentError, Option, type Command } from 'commander';
 
 import type { Empty } from '../csv/columns.js';
 import { isZone } from '../csv/dates.js';
-import type { TableSchema } from '../data/schema.js';
-import { csvRows } from './csv-rows.js';
-import { beginningOf, type InputFile } from './input-file.js';
-import type { InputRow } from './input-rows.js';
-import { jsonRows } from './json-rows.js';
 
 /** How to read a file, as far as it does not say so itself. */
 export interface ReadingOptions {
@@ -68,22 +61,4 @@ function parseEmpty(text: string, map: Map<string, Empty>): Map<string, Empty> {
   if (meaning === undefined)
     throw new InvalidArgumentError('Write absent, null or text, or one of them for a field: note=text.');
   return map.set(field, meaning as Empty);
-}
-
-/** The rows of a file, in its order. */
-export async function rowsOf(
-  file: InputFile,
-  table: TableSchema,
-  options: ReadingOptions,
-): Promise<AsyncIterable<InputRow>> {
-  const { format = await formatOf(file) } = options;
-  if (format === 'json' || format === 'ndjson') return jsonRows(file, table, options);
-  return csvRows(file, table, format === 'tsv' ? { separator: '\t', ...options } : options);
-}
-
-async function formatOf(file: InputFile): Promise<'csv' | 'json'> {
-  const extension = extname(file.name).toLowerCase();
-  if (['.csv', '.tsv', '.tab', '.txt'].includes(extension)) return 'csv';
-  if (['.json', '.ndjson', '.jsonl'].includes(extension)) return 'json';
-  return /^\s*[[{]/.test(await beginningOf(file.text(), 100)) ? 'json' : 'csv';
 }

@@ -1,9 +1,10 @@
 import { Command } from 'commander';
 import { describeSchema } from 'memoir';
 
+import { rowsOf } from '../../src/import/file-rows.js';
 import { openInput } from '../../src/import/input-file.js';
 import type { InputRow } from '../../src/import/input-rows.js';
-import { addReadingOptions, rowsOf, type ReadingOptions } from '../../src/import/reading-options.js';
+import { addReadingOptions, type ReadingOptions } from '../../src/import/reading-options.js';
 import { parseSchema, type TableSchema } from '../../src/data/schema.js';
 import { tables } from './task-store.js';
 

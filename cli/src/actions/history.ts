@@ -1,0 +1,51 @@
+import { ChangeJson, changeText } from '../output/changes.js';
+import { encodePlain } from '../output/json-values.js';
+import { parseKey } from '../options/key-arguments.js';
+import { Source } from '../data/source.js';
+import { LineWriter, printable, type Terminal } from '../output/terminal.js';
+
+interface Options {
+  readonly definitions?: string;
+  readonly json?: boolean;
+}
+
+export async function runHistory(
+  terminal: Terminal,
+  dir: string,
+  name: string,
+  parts: readonly string[],
+  options: Options,
+): Promise<void> {
+  const source = await Source.open(terminal, dir, options.definitions);
+  const table = source.table(name);
+  const tuple = parseKey(table, parts);
+  const key = table.bare ? tuple[0] : tuple;
+  const json = new ChangeJson(source.schema);
+  const lines = new LineWriter(terminal);
+  const history = await source.history(name, key);
+  for (const { offset, at: time, meta, kind, before, after } of history) {
+    const at = new Date(time).toISOString();
+    if (options.json === true)
+      await lines.line(
+        JSON.stringify({
+          offset,
+          at,
+          meta: encodePlain(meta),
+          kind,
+          before: json.row(name, before),
+          after: json.row(name, after),
+        }),
+      );
+    else {
+      const actor = typeof meta['actor'] === 'string' ? `  ${meta['actor']}` : '';
+      await lines.line(
+        printable(`${offset}  ${at}${actor}  ${changeText(terminal, { table: name, key, kind, before, after })}`),
+      );
+    }
+  }
+  await lines.end();
+  const { floor, head } = source.summary;
+  if (history.length === 0)
+    terminal.warn(`memoir: no batch from ${floor} to ${head} changes ${name} ${parts.join(' ')}`);
+  else if (floor > 1) terminal.warn(`memoir: earlier changes may be missing: ${dir} begins with batch ${floor}`);
+}

@@ -1,0 +1,125 @@
+import { readdir } from 'node:fs/promises';
+import { basename } from 'node:path';
+
+import type { AnyStore, Events, Tables } from 'memoir';
+
+import { loadDefinitions, type Definitions, type Library } from '../data/definitions.js';
+import { EXIT, Failure } from '../failure.js';
+import { inspectFolder } from '../data/folder.js';
+import { rowsOf } from '../import/file-rows.js';
+import { planImport, type Refusal } from '../import/import-plan.js';
+import { printReport } from '../import/import-report.js';
+import { openTarget } from '../import/import-target.js';
+import { openInput, type InputFile } from '../import/input-file.js';
+import type { GivenRow } from '../import/input-rows.js';
+import { type ReadingOptions } from '../import/reading-options.js';
+import { writeInBatches, type OnConflict } from '../import/row-writer.js';
+import { inputOf, type TableInput } from '../import/standard-schema.js';
+import { parseSchema, type TableSchema } from '../data/schema.js';
+import type { Terminal } from '../output/terminal.js';
+
+interface Options extends ReadingOptions {
+  readonly definitions: string;
+  readonly onConflict: OnConflict;
+  readonly skipRefused?: boolean;
+  readonly dryRun?: boolean;
+  readonly create?: boolean;
+  readonly json?: boolean;
+}
+
+export async function runImport(
+  terminal: Terminal,
+  dir: string,
+  name: string,
+  path: string,
+  options: Options,
+): Promise<void> {
+  const program = await loadDefinitions(options.definitions);
+  const { library, definitions, toWrite } = program;
+  const input = inputOf(library, tableOf(library, definitions, name, options.definitions), definitions.tables[name]);
+  const { table } = input;
+  const hasLog = await checkFolder(dir, options.create === true);
+  const file = await openInput(path, options.encoding, terminal.input);
+  const { rows, refusals } = await readRows(terminal, file, input, options);
+  const { dryRun = false, skipRefused = false, json = false, onConflict } = options;
+  const about = { table: name, rows: rows.length + refusals.length, dryRun };
+  if (dryRun) {
+    const plan = planImport(await copyInMemory(program, dir, hasLog), table, rows, onConflict);
+    return printReport(terminal, { ...about, counts: plan.counts, refusals: [...refusals, ...plan.refusals] }, json);
+  }
+  const target = await openTarget({ library, definitions: toWrite, dir, table, onConflict });
+  try {
+    const plan = planImport(target.checked ?? (await copyInMemory(program, dir, hasLog)), table, rows, onConflict);
+    const refused = [...refusals, ...plan.refusals];
+    const isRefused = refused.length > 0 && !skipRefused;
+    if (!isRefused) {
+      const meta = { actor: 'memoir import', file: basename(path) };
+      const progress = (done: number): void =>
+        terminal.progress(`importing ${file.name}: ${done} of ${plan.rows.length} rows`);
+      await writeInBatches(plan.rows, (some) => target.write(some, meta), terminal.signal, progress);
+    }
+    const counts = isRefused ? undefined : plan.counts;
+    await printReport(terminal, { ...about, counts, refusals: refused }, json);
+  } finally {
+    await target.close();
+  }
+}
+
+function tableOf({ memoir }: Library, definitions: Definitions, name: string, module: string): TableSchema {
+  const { tables } = parseSchema(memoir.describeSchema(definitions));
+  const found = tables.find((table) => table.name === name);
+  if (found !== undefined) return found;
+  const names = tables.map((table) => table.name).join(', ');
+  throw new Failure(EXIT.usage, `${module} defines no table ${name} to write to: it has ${names}`);
+}
+
+/** Returns false for a folder that has no log yet. */
+async function checkFolder(dir: string, mayCreate: boolean): Promise<boolean> {
+  const isEmpty = (await readdir(dir).catch(() => [])).length === 0;
+  if (isEmpty && mayCreate) return false;
+  try {
+    return (await inspectFolder(dir)).files.length > 0;
+  } catch (error) {
+    if (!isEmpty || !(error instanceof Failure)) throw error;
+    throw new Failure(error.exitCode, `${error.message}. --create makes a new data folder`);
+  }
+}
+
+/** Reads the whole file, since all rows are held in memory anyway. */
+async function readRows(
+  terminal: Terminal,
+  file: InputFile,
+  { table, complete }: TableInput,
+  options: ReadingOptions,
+): Promise<{ readonly rows: readonly GivenRow[]; readonly refusals: readonly Refusal[] }> {
+  const rows: GivenRow[] = [];
+  const refusals: Refusal[] = [];
+  for await (const found of await rowsOf(file, table, options)) {
+    if (found.problem === undefined) rows.push({ line: found.line, row: complete(found.row) });
+    else refusals.push({ line: found.line, reason: found.problem });
+    if (found.line % 10_000 === 0) terminal.progress(`reading ${file.name}: line ${found.line}`);
+  }
+  return { rows, refusals };
+}
+
+/** A copy of the store, so that a dry run needs no lock and can write nothing. */
+async function copyInMemory(
+  { library, definitions, toWrite }: Awaited<ReturnType<typeof loadDefinitions>>,
+  dir: string,
+  hasLog: boolean,
+): Promise<AnyStore<Tables, Events>> {
+  const { memoir, files } = library;
+  const settings = { ...toWrite, mode: 'production' } as const;
+  if (!hasLog) return memoir.createStore(settings);
+  const log = files.fileLog({ dir });
+  const reader = await memoir.openStore({
+    ...{ ...definitions, log, readOnly: true, mode: 'production', keep: { batches: 1 } },
+  });
+  try {
+    const { codec } = log;
+    const snapshot = await memoir.readSnapshot(await reader.snapshot().toBytes(), { codec });
+    return memoir.createStore({ ...settings, snapshot, codec });
+  } finally {
+    await reader.close();
+  }
+}

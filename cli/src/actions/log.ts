@@ -1,0 +1,74 @@
+import { changesOf, ChangeJson, changeText, type AnyChange } from '../output/changes.js';
+import { Source, type AnyBatch } from '../data/source.js';
+import { LineWriter, printable, type Terminal } from '../output/terminal.js';
+import { shownText } from '../output/text-table.js';
+
+interface Options {
+  readonly from?: string;
+  readonly last?: number;
+  readonly limit?: number;
+  readonly table?: string;
+  readonly actor?: string;
+  readonly follow?: boolean;
+  readonly definitions?: string;
+  readonly json?: boolean;
+}
+
+export async function runLog(terminal: Terminal, dir: string, options: Options): Promise<void> {
+  const source = await Source.open(terminal, dir, options.definitions);
+  if (options.table !== undefined) source.table(options.table);
+  const json = new ChangeJson(source.schema);
+  const lines = new LineWriter(terminal);
+  const { follow = false } = options;
+  for await (const { batch, changes } of selected(source, options, await firstOffset(source, options))) {
+    await lines.line(
+      options.json === true ? JSON.stringify(json.batch(batch, changes)) : batchText(terminal, batch, changes),
+    );
+    if (follow) await lines.end();
+  }
+  await lines.end();
+}
+
+async function firstOffset(source: Source, { from, last }: Options): Promise<number> {
+  const { floor, head } = source.summary;
+  if (last !== undefined) return Math.max(floor, head - last + 1);
+  if (from === undefined) return floor;
+  return /^\d+$/.test(from) ? Number(from) : (await source.offsetAt(from)) + 1;
+}
+
+/** The batches to print, each with the changes to print. */
+async function* selected(
+  source: Source,
+  { limit = Infinity, last, table, actor, follow = false }: Options,
+  from: number,
+): AsyncGenerator<{ readonly batch: AnyBatch; readonly changes: readonly AnyChange[] }> {
+  let left = limit;
+  if (left === 0) return;
+  for await (const batch of source.batches({ from, follow })) {
+    // The program may write faster than this prints.
+    if (last !== undefined && !follow && batch.offset > source.summary.head) return;
+    const changes = changesOf(batch).filter((change) => table === undefined || change.table === table);
+    if ((table !== undefined && changes.length === 0) || (actor !== undefined && batch.meta['actor'] !== actor))
+      continue;
+    yield { batch, changes };
+    if (--left === 0) return;
+  }
+}
+
+function batchText(terminal: Terminal, batch: AnyBatch, changes: readonly AnyChange[]): string {
+  const { offset, at, id, hasGeneratedId, meta } = batch;
+  const about = [
+    ...(id === undefined || hasGeneratedId === true ? [] : [`id ${id}`]),
+    ...Object.entries(meta).map(
+      ([name, value]) => `${name} ${typeof value === 'string' ? value : shownText(terminal, value)}`,
+    ),
+  ];
+  const events = batch.events as readonly { readonly type: string; readonly data: unknown }[];
+  return [
+    [`${offset}  ${new Date(at).toISOString()}`, ...about].join('  '),
+    ...changes.map((change) => `    ${changeText(terminal, change)}`),
+    ...events.map(({ type, data }) => `    event ${type}  ${shownText(terminal, data)}`),
+  ]
+    .map(printable)
+    .join('\n');
+}

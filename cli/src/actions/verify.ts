@@ -1,0 +1,55 @@
+import { fileLog, type LogReport } from 'memoir/log/file';
+
+import { EXIT, Failure } from '../failure.js';
+import { inspectFolder } from '../data/folder.js';
+import { ReadProgress } from '../output/read-progress.js';
+import { printable, type Terminal } from '../output/terminal.js';
+
+export async function runVerify(
+  terminal: Terminal,
+  dir: string,
+  { json = false }: { readonly json?: boolean },
+): Promise<void> {
+  const summary = await inspectFolder(dir);
+  const { bytes } = new ReadProgress(terminal, `verifying ${dir}`, summary);
+  const report = await fileLog({ dir, onRead: bytes }).verify();
+  const isTorn = !report.isWhole && (await hasTornTail(dir, report));
+  if (json) await terminal.write(`${JSON.stringify({ ...report, hasInterruptedAppend: isTorn })}\n`);
+  else await terminal.write(reportText(report, isTorn));
+  if (report.isWhole || isTorn) return;
+  throw new Failure(EXIT.damaged, `${dir} is damaged. "memoir repair ${dir}" keeps batches up to ${report.head}`);
+}
+
+/**
+ * True if the only fault is an append that is under way, or that a crash has interrupted: a reader of the log, which
+ * tells that from damage, accepts the log.
+ */
+async function hasTornTail(dir: string, { files, lost }: LogReport): Promise<boolean> {
+  const newest = files.findLast(({ kind }) => kind === 'segment');
+  const faults = files.filter(({ fault }) => fault !== undefined);
+  if (lost !== undefined || faults.some((file) => file !== newest)) return false;
+  try {
+    const reader = await fileLog({ dir }).follow();
+    await reader.close();
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function reportText({ files, indexes = [], floor, head, lost, isWhole }: LogReport, isTorn: boolean): string {
+  const width = Math.max(...files.map(({ file }) => file.length));
+  const lines = files.map(({ file, kind, entries, fault }) => {
+    const what = kind === 'segment' ? `${entries} ${entries === 1 ? 'batch' : 'batches'}` : 'snapshot';
+    const damage = isTorn ? 'ends with an unfinished append' : `DAMAGED at byte ${fault?.byte}: ${fault?.message}`;
+    return `${file.padEnd(width)}  ${what.padEnd(16)}  ${fault === undefined ? 'ok' : damage}`;
+  });
+  for (const { file, fault } of indexes) {
+    const state = fault === undefined ? 'ok' : `${fault}; nothing is lost, and "memoir repair" has it built again`;
+    lines.push(`${file.padEnd(width)}  ${'index'.padEnd(16)}  ${state}`);
+  }
+  if (lost !== undefined)
+    lines.push(`batches ${lost.from} to ${lost.to} are missing, but a snapshot has the state after`);
+  if (isWhole || isTorn) lines.push(`all intact: ${head < floor ? 'no batches' : `batches ${floor} to ${head}`}`);
+  return `${lines.map(printable).join('\n')}\n`;
+}

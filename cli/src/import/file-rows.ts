@@ -1,0 +1,26 @@
+import { extname } from 'node:path';
+
+import type { TableSchema } from '../data/schema.js';
+import { csvRows } from './csv-rows.js';
+import { beginningOf, type InputFile } from './input-file.js';
+import type { InputRow } from './input-rows.js';
+import { jsonRows } from './json-rows.js';
+import type { ReadingOptions } from './reading-options.js';
+
+/** The rows of a file, in its order. */
+export async function rowsOf(
+  file: InputFile,
+  table: TableSchema,
+  options: ReadingOptions,
+): Promise<AsyncIterable<InputRow>> {
+  const { format = await formatOf(file) } = options;
+  if (format === 'json' || format === 'ndjson') return jsonRows(file, table, options);
+  return csvRows(file, table, format === 'tsv' ? { separator: '\t', ...options } : options);
+}
+
+async function formatOf(file: InputFile): Promise<'csv' | 'json'> {
+  const extension = extname(file.name).toLowerCase();
+  if (['.csv', '.tsv', '.tab', '.txt'].includes(extension)) return 'csv';
+  if (['.json', '.ndjson', '.jsonl'].includes(extension)) return 'json';
+  return /^\s*[[{]/.test(await beginningOf(file.text(), 100)) ? 'json' : 'csv';
+}
