@@ -1,4 +1,8 @@
+import { assert } from './assert.js';
 import { MemoirError } from './errors.js';
+
+/** Arguments of the call in `checkStack`. Each takes 8 bytes of its frame. */
+const FRAME_SLOTS = 6144;
 
 /** Calls that run a loop, and its length. See `checkStack`. */
 const COLD_CALLS = 5000;
@@ -13,6 +17,60 @@ const PASS_EVERY = 100;
 const CAUSES_MAX = 100;
 
 let calls = 0;
+
+/**
+ * Tells whether an error is, or was caused by, a stack overflow. The available stack differs between machines, and so
+ * does the effect of such an error: code that must be deterministic should rethrow it.
+ *
+ * @param error the caught error
+ * @returns true for the engine's own error, for `StackFull`, and for errors with one of them as their `cause`
+ *
+ * @example
+ * ```ts
+ * import { isStackFull } from 'memoir';
+ *
+ * const deep = (n: number): number => 1 + deep(n);
+ * try {
+ *   deep(1);
+ * } catch (error) {
+ *   console.log(isStackFull(error), isStackFull(new RangeError('Invalid array length'))); // true false
+ * }
+ * ```
+ */
+export function isStackFull(error: unknown): boolean {
+  try {
+    return isOverflow(error);
+  } catch (thrown) {
+    // A proxy or a getter has thrown, or the stack overflows here, too.
+    try {
+      return isOverflow(thrown);
+    } catch {
+      return true;
+    }
+  }
+}
+
+function isOverflow(error: unknown): boolean {
+  let at = error;
+  for (let i = 0; i <= CAUSES_MAX && at instanceof Error; i++, at = at.cause) {
+    if (at instanceof MemoirError && at.code === 'StackFull') return true;
+    if ((at instanceof RangeError || at.name === 'InternalError') && /call stack|recursion/.test(at.message))
+      return true;
+  }
+  return false;
+}
+
+/** The error of a transaction in which a statement overflowed the stack. */
+export function stackFull(cause: unknown): MemoirError {
+  const message = 'the stack overflowed in a statement, so this transaction must be rolled back';
+  const advice = 'Rethrow stack overflow errors, and nest calls less deeply';
+  return new MemoirError('StackFull', `${message}. ${advice}`, cause === undefined ? {} : { cause });
+}
+
+/** Checks its arguments, because bundlers remove the call of a function that has no effect. */
+function receive(...args: readonly number[]): void {
+  assert(args.length === FRAME_SLOTS, 'the stack guard has its whole frame');
+}
 
 /** The same as `checkStack`, for work that can also be done later. */
 export function hasStack(token: object): boolean {
@@ -35,7 +93,7 @@ export function hasStack(token: object): boolean {
  * hardly ever made, enlarges this function's frame. That takes a nanosecond once V8 has optimised the function, but
  * until then 3 µs, since the frame is filled. V8 counts the bytecodes that a function has executed, and here waits for
  * 27 million bytes of them, because the function is long. The loop gets there in about 1500 calls, which take some
- * 15 µs each, instead of a million.
+ * 15 µs each, instead of a million. ADR 028 has the measurements of the alternatives.
  *
  * @param token anything but undefined; a constant would let the compiler remove the call and its frame
  */
@@ -48,7 +106,7 @@ export function checkStack(token: object | undefined): void {
   // SpiderMonkey omits a call that was never made from optimised code, and the frame is then small.
   if (token === undefined || (isSpiderMonkey && calls < COLD_CALLS && calls % PASS_EVERY === 0)) {
     // prettier-ignore
-    noop(
+    receive(
       0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,
       0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,
       0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,
@@ -159,57 +217,4 @@ export function checkStack(token: object | undefined): void {
       0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,
     );
   }
-}
-
-function noop(..._args: readonly number[]): void {
-  // Only its arguments matter.
-}
-
-/**
- * Tells whether an error is, or was caused by, a stack overflow. The available stack differs between machines, and so
- * does the effect of such an error: code that must be deterministic should rethrow it.
- *
- * @param error the caught error
- * @returns true for the engine's own error, for `StackFull`, and for errors with one of them as their `cause`
- *
- * @example
- * ```ts
- * import { isStackFull } from 'memoir';
- *
- * const deep = (n: number): number => 1 + deep(n);
- * try {
- *   deep(1);
- * } catch (error) {
- *   console.log(isStackFull(error), isStackFull(new RangeError('Invalid array length'))); // true false
- * }
- * ```
- */
-export function isStackFull(error: unknown): boolean {
-  try {
-    return isOverflow(error);
-  } catch (thrown) {
-    // A proxy or a getter has thrown, or the stack overflows here, too.
-    try {
-      return isOverflow(thrown);
-    } catch {
-      return true;
-    }
-  }
-}
-
-function isOverflow(error: unknown): boolean {
-  let at = error;
-  for (let i = 0; i <= CAUSES_MAX && at instanceof Error; i++, at = at.cause) {
-    if (at instanceof MemoirError && at.code === 'StackFull') return true;
-    if ((at instanceof RangeError || at.name === 'InternalError') && /call stack|recursion/.test(at.message))
-      return true;
-  }
-  return false;
-}
-
-/** The error of a transaction in which a statement overflowed the stack. */
-export function stackFull(cause: unknown): MemoirError {
-  const message = 'the stack overflowed in a statement, so this transaction must be rolled back';
-  const advice = 'Rethrow stack overflow errors, and nest calls less deeply';
-  return new MemoirError('StackFull', `${message}. ${advice}`, cause === undefined ? {} : { cause });
 }
