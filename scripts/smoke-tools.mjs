@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-const TOOLS = [
+export const TOOLS = [
   'jest@30.5.2',
   'jest29@npm:jest@29.7.0',
   '@babel/preset-env@7.29.20',
@@ -86,14 +86,10 @@ console.log(entered.status, new URL(entered.url).pathname, schema.status);
 await app.close();
 `;
 
-/** @param project the folder in which memoir is installed, with `readme.ts` and `inspector.mjs` */
+/** @param project the folder in which memoir and `TOOLS` are installed, with `readme.ts` and `inspector.mjs` */
 export function checkTools(project) {
   const { folder, check, write, run, expectOutput } = project;
   const node = process.execPath;
-  // The binaries are in packages for each platform. Install scripts would only copy them.
-  check('the tools install', () =>
-    run('npm', ['install', '--silent', '--ignore-scripts', '--no-audit', '--no-fund', ...TOOLS]),
-  );
   checkJest(project);
 
   write('main.js', DURABLE);

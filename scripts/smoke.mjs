@@ -1,13 +1,14 @@
-// Installs memoir in an empty folder, once from its tarball and once from git, and uses it as its users do: in plain
-// Node, by import and require(), and under the type checker, libraries' types included. From git it takes the
-// last commit. The tarball is also used with Jest, esbuild, Bun, Deno and Fastify.
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+// Installs memoir in an empty folder from its tarball, and uses it as its users do: in plain Node, by import and
+// require(), under the type checker, libraries' types included, and with Jest, esbuild, Bun, Deno and Fastify.
+// Meanwhile it installs the last commit from git. The argument is a tarball; without one, it builds and packs.
+import { execFile, execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
 
-import { checkTools } from './smoke-tools.mjs';
+import { checkTools, TOOLS } from './smoke-tools.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -41,6 +42,12 @@ const MISUSE = `
 // @ts-expect-error there is no such index
 export const misused = () => store.now().tasks.scan('byQueu');
 `;
+// The type checker must be able to write declarations for them.
+const EXPORTS = `export { batch, store, tasks };
+export const view = store.now();
+export const scan = store.now().tasks.scan('byQueue');
+export const size = store.live((db) => db.tasks.size);
+`;
 const REQUIRE = `const { createStore } = require('memoir');
 const { tryTransact } = require('memoir/fp');
 if (typeof createStore !== 'function') throw new Error('no createStore');
@@ -59,6 +66,27 @@ for (const [, path] of (await entered.text()).matchAll(/(?:src|href)="([^"]+)"/g
   console.log(path, status);
 }
 await page.close();
+`;
+// It uses definitions and classes of one entry in others, and finds a file of the package by its path.
+const MACHINE = `import fc from 'fast-check';
+import * as t from 'io-ts';
+import { MemoirError, table } from 'memoir';
+import { commandOn, createFsm } from 'memoir/fsm';
+import { fileLog } from 'memoir/log/file';
+import { fsmContract } from 'memoir/testing';
+
+const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+const put = commandOn(tables)(t.string, (tx, id) => void tx.tasks.put({ id }));
+export const create = () => createFsm({ tables, commands: { put } });
+
+export async function main() {
+  await fsmContract({ create, commands: { put: fc.string() }, otherProcess: { module: import.meta.url } }).at(-1).run();
+  try {
+    fileLog({});
+  } catch (error) {
+    console.log(error instanceof MemoirError, error.constructor.name, error.stack.includes('src/log/file/'));
+  }
+}
 `;
 // what a program exports for the command line
 const DEFINITIONS = `import * as t from 'io-ts';
@@ -108,51 +136,95 @@ const check = (name, body) => {
 };
 
 const peers = Object.keys(manifest.peerDependencies).map((name) => `${name}@${manifest.devDependencies[name]}`);
-const pack = () =>
-  join(folder, run('npm', ['pack', '--silent', '--pack-destination', folder], root).split('\n').at(-1));
-const SOURCES = { 'its tarball': pack, git: () => `git+${pathToFileURL(root).href.replace(/\/$/, '')}` };
+const INSTALL = ['install', '--silent', '--omit=dev', '--prefer-offline', '--no-audit', '--no-fund'];
+const elsewhere = mkdtempSync(join(tmpdir(), 'memoir-smoke-'));
 
-for (const [source, locate] of Object.entries(SOURCES)) {
-  const elsewhere = mkdtempSync(join(tmpdir(), 'memoir-smoke-'));
-  folder = join(elsewhere, 'project');
-  mkdirSync(folder);
-  try {
-    check(`installs from ${source}, for production`, () => {
-      write('package.json', '{"private":true,"type":"module"}');
-      run('npm', ['install', '--silent', '--omit=dev', '--no-audit', '--no-fund', locate(), ...peers]);
-    });
-    write('consumer.mjs', CONSUMER);
-    write('consumer.ts', CONSUMER + MISUSE);
-    write('require.cjs', REQUIRE);
-    write('readme.ts', README);
-    check('Node imports it', () => run(process.execPath, ['consumer.mjs']));
-    check('Node requires it', () => run(process.execPath, ['require.cjs']));
-    check('its inspector serves the whole page', () => {
-      write('inspector.mjs', INSPECTOR);
-      const served = run(process.execPath, ['inspector.mjs']);
-      expectOutput(served, './inspector.svg 200\n./inspector.js 200\n./inspector.css 200');
-    });
-    check('its command imports and prints rows', () => {
-      write('definitions.mjs', DEFINITIONS);
-      write('tasks.csv', 'id,done\nt1,true\n');
-      const command = join(folder, 'node_modules/.bin/memoir');
-      run(command, ['import', 'data', 'tasks', 'tasks.csv', '--definitions', 'definitions.mjs', '--create']);
-      const rows = run(command, ['rows', 'data', 'tasks', '--json']);
-      expectOutput(rows, '{"id":"t1","done":true}');
-    });
-    for (const [where, options] of Object.entries(CHECKERS)) {
-      check(`its types check ${where}`, () => {
-        const compilerOptions = { target: 'es2022', ...STRICT, ...options };
-        write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['consumer.ts', 'readme.ts'] }));
-        run(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', '.']);
-      });
-    }
-    check("the README's program runs", () => {
-      if (!run(process.execPath, ['readme.js']).includes('urgent at 1: ')) throw new Error('it printed something else');
-    });
-    if (locate === pack) checkTools({ folder, elsewhere, check, write, run, expectOutput });
-  } finally {
-    rmSync(elsewhere, { recursive: true, force: true });
-  }
+function createProject(name) {
+  const path = join(elsewhere, name);
+  mkdirSync(path);
+  const files = {
+    'package.json': '{"private":true,"type":"module"}',
+    'consumer.mjs': CONSUMER,
+    'consumer.ts': CONSUMER + MISUSE + EXPORTS,
+    'require.cjs': REQUIRE,
+    'readme.ts': README,
+    'inspector.mjs': INSPECTOR,
+    'machine.mjs': MACHINE,
+    'definitions.mjs': DEFINITIONS,
+    'tasks.csv': 'id,done\nt1,true\n',
+  };
+  for (const [file, text] of Object.entries(files)) writeFileSync(join(path, file), text);
+  return path;
+}
+
+/** Uses the result of each step of the build: the bundle, the page, the command, and the declarations. */
+function checkParts() {
+  check('Node imports it', () => run(process.execPath, ['consumer.mjs']));
+  check('its inspector serves the whole page', () => {
+    const served = run(process.execPath, ['inspector.mjs']);
+    expectOutput(served, './inspector.svg 200\n./inspector.js 200\n./inspector.css 200');
+  });
+  check('its command imports and prints rows', () => {
+    const command = join(folder, 'node_modules/.bin/memoir');
+    run(command, ['import', 'data', 'tasks', 'tasks.csv', '--definitions', 'definitions.mjs', '--create']);
+    expectOutput(run(command, ['rows', 'data', 'tasks', '--json']), '{"id":"t1","done":true}');
+  });
+  checkTypes('on Node');
+}
+
+function checkTypes(where) {
+  check(`its types check ${where}`, () => {
+    const compilerOptions = { target: 'es2022', declaration: true, ...STRICT, ...CHECKERS[where] };
+    write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['consumer.ts', 'readme.ts'] }));
+    run(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', '.']);
+  });
+}
+
+function checkBundle() {
+  check('Node requires it', () => run(process.execPath, ['require.cjs']));
+  check('its entries share one copy, and its errors name the sources', () => {
+    const program = "import('./machine.mjs').then(({ main }) => main())";
+    expectOutput(run(process.execPath, ['--enable-source-maps', '--eval', program]), 'true MemoirError true');
+  });
+  check('its command prints help without loading the library', () => {
+    const alone = join(elsewhere, 'alone');
+    cpSync(join(folder, 'node_modules/memoir/dist/cli'), alone, { recursive: true });
+    writeFileSync(join(alone, 'package.json'), '{"type":"module"}');
+    run(process.execPath, [join(alone, 'memoir.js'), '--help']);
+  });
+  checkTypes('in a bundle for browsers');
+  check("the README's program runs", () => {
+    if (!run(process.execPath, ['readme.js']).includes('urgent at 1: ')) throw new Error('it printed something else');
+  });
+}
+
+// npm installs all development dependencies in a clone and builds there, which takes as long as the other checks.
+const fromGit = createProject('from-git');
+const repository = `git+${pathToFileURL(root).href.replace(/\/$/, '')}`;
+const gitFailure = promisify(execFile)('npm', [...INSTALL, repository, ...peers], { cwd: fromGit }).then(
+  () => undefined,
+  (error) => error,
+);
+try {
+  folder = createProject('project');
+  check('installs from its tarball, for production', () => {
+    const pack = () => join(folder, run('npm', ['pack', '--silent', '--pack-destination', folder], root));
+    run('npm', [...INSTALL, process.argv.length > 2 ? resolve(process.argv[2]) : pack(), ...peers]);
+  });
+  checkParts();
+  checkBundle();
+  // The binaries are in packages for each platform. Install scripts would only copy them.
+  check('the tools install', () => run('npm', [...INSTALL, '--ignore-scripts', ...TOOLS]));
+  checkTools({ folder, elsewhere, check, write, run, expectOutput });
+
+  const failure = await gitFailure;
+  folder = fromGit;
+  check('installs from git, for production', () => {
+    if (failure !== undefined) throw failure;
+  });
+  checkParts();
+} finally {
+  await gitFailure;
+  rmSync(elsewhere, { recursive: true, force: true });
 }
 process.exitCode = failures === 0 ? 0 : 1;

@@ -16,7 +16,7 @@ interface Removal<S> {
 }
 
 /** A chunk of removed entries, in columns; those from `start` to `end` are in use. */
-class Chunk<S> {
+class RemovalChunk<S> {
   /** The entries as they were in the tree, except that `ref` is the slot. */
   readonly entries: EntryArray;
   readonly sources: (S | undefined)[] = [];
@@ -47,9 +47,9 @@ class Chunk<S> {
  */
 export class RemovalQueue<S> {
   /** Oldest first. Only a single chunk may be empty. */
-  readonly #chunks = [new Chunk<S>(CAPACITY_MIN)];
+  readonly #chunks = [new RemovalChunk<S>(CAPACITY_MIN)];
   /** The full-size chunk that was emptied last, for reuse. */
-  #spare: Chunk<S> | undefined;
+  #spare: RemovalChunk<S> | undefined;
   #length = 0;
   #visible = 0;
 
@@ -117,7 +117,7 @@ export class RemovalQueue<S> {
   }
 
   // A separate method: V8 compiles a long loop while it runs, without knowledge of the statements after it.
-  #passAll(chunk: Chunk<S>, consume: Parameters<this['drain']>[0]): void {
+  #passAll(chunk: RemovalChunk<S>, consume: Parameters<this['drain']>[0]): void {
     for (let at = chunk.start; at < chunk.end; at++) {
       if (chunk.isVisible(at)) this.#visible--;
       consume(chunk.sources[at]!, chunk.entries, at, chunk.times[2 * at]!, chunk.times[2 * at + 1]!);
@@ -129,7 +129,7 @@ export class RemovalQueue<S> {
   releaseMemory(): void {
     if (this.#length > 0) return;
     this.#spare = undefined;
-    if (this.#chunks[0]!.capacity === CAPACITY_MAX) this.#chunks[0] = new Chunk(CAPACITY_MIN);
+    if (this.#chunks[0]!.capacity === CAPACITY_MAX) this.#chunks[0] = new RemovalChunk(CAPACITY_MIN);
   }
 
   /** The entries that some version sees, oldest first. */
@@ -157,10 +157,10 @@ export class RemovalQueue<S> {
     assert(length === this.#length && visible === this.#visible, 'the counts of the removal queue are correct');
   }
 
-  #newChunk(before: number): Chunk<S> {
+  #newChunk(before: number): RemovalChunk<S> {
     const spare = this.#spare;
     this.#spare = undefined;
-    return spare ?? new Chunk(Math.min(2 * before, CAPACITY_MAX));
+    return spare ?? new RemovalChunk(Math.min(2 * before, CAPACITY_MAX));
   }
 
   /** Removes an empty chunk, unless it is the only one. */

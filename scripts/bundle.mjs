@@ -1,0 +1,49 @@
+// Bundles the entries of package.json into `dist`. See docs/adr/027-bundled-package.md.
+import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+
+import { build, esmExternalRequirePlugin } from 'vite';
+
+const root = fileURLToPath(new URL('..', import.meta.url));
+const manifest = JSON.parse(readFileSync(`${root}package.json`, 'utf8'));
+
+const exported = Object.values(manifest.exports).flatMap(
+  (target) => /^\.\/dist\/(.*)\.js$/.exec(target.default)?.[1] ?? [],
+);
+// The first finds the second by its own URL, and loads it in a new process.
+const loadedByPath = ['testing/other-process', 'testing/shifted-clock'];
+
+await build({
+  configFile: false,
+  root,
+  logLevel: 'warn',
+  // Only the types of avsc, without its files, its RPC and its parser of IDL.
+  resolve: { alias: [{ find: /^avsc$/, replacement: 'avsc/etc/browser/avsc-types.js' }] },
+  ssr: { noExternal: true },
+  // avsc calls `require` for these, which fails once esbuild has bundled a program as an ES module.
+  plugins: [esmExternalRequirePlugin({ external: ['buffer', 'crypto', 'util'] })],
+  build: {
+    ssr: true,
+    emptyOutDir: false,
+    target: 'es2022',
+    minify: false,
+    sourcemap: true,
+    license: { fileName: 'licenses.md' },
+    rolldownOptions: {
+      input: Object.fromEntries([...exported, ...loadedByPath].map((name) => [name, `src/${name}.ts`])),
+      external: [/^node:/, ...Object.keys(manifest.peerDependencies), ...Object.keys(manifest.imports)],
+      platform: 'neutral',
+      output: {
+        chunkFileNames: 'chunks/[name]-[hash].js',
+        paths: { buffer: 'node:buffer', crypto: 'node:crypto', util: 'node:util' },
+        // The package has `src`, and the declarations have the documentation.
+        sourcemapExcludeSources: true,
+        comments: { jsdoc: false },
+        // V8 treats a `const` of a module as a constant, but loads a `var` each time.
+        topLevelVar: false,
+        // V8 needs two bytes for each character of a file that has other characters, and longer to load it.
+        charset: 'ascii',
+      },
+    },
+  },
+});

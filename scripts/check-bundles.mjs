@@ -1,0 +1,122 @@
+// Bundles a small program for each entry that runs in browsers, from the built package and with its peers, as a user
+// would. Fails if a bundle is too large, needs a module of Node, or does not run without Node's globals.
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { runInNewContext } from 'node:vm';
+import { gzipSync } from 'node:zlib';
+
+import { build } from 'esbuild';
+
+/** One table and one live query. */
+const storeFrom = (entry, options = '') => `
+  import * as t from 'io-ts';
+  import { createStore, table } from '${entry}';
+
+  const tasks = table(t.strict({ id: t.string, done: t.boolean }), { primaryKey: 'id' });
+  const store = createStore({ tables: { tasks }, ${options} });
+  store.live((db) => db.tasks.size).subscribe(print);
+  store.transact((tx) => tx.tasks.insert({ id: 't1', done: false }));
+`;
+
+/** `kBMax` limits the gzipped size; with `above`, what the program adds to that of another entry. */
+const PROGRAMS = [
+  { entry: 'memoir', kBMax: 180, prints: [0, 1], source: storeFrom('memoir') },
+  {
+    entry: 'memoir/folds',
+    above: 'memoir',
+    kBMax: 5,
+    prints: [0, 1, 1],
+    source: `
+      import { count, groupBy } from 'memoir/folds';
+      const sumsOf = (tasks) => groupBy({ name: 'sums', of: { tasks }, by: 'done', measures: { n: count() } });
+      ${storeFrom('memoir', 'projections: [sumsOf(tasks)]')}
+      print(store.now().sums.get(false).n);`,
+  },
+  {
+    entry: 'memoir/fp',
+    above: 'memoir',
+    kBMax: 5,
+    prints: [0, 1, 'RowNotFound'],
+    source: `
+      import { tryTransact } from 'memoir/fp';
+      ${storeFrom('memoir')}
+      print(tryTransact(store, (tx) => tx.tasks.getOrThrow('t2')).left.code);`,
+  },
+  {
+    entry: 'memoir/fsm',
+    kBMax: 190,
+    prints: [1],
+    source: `
+      import * as t from 'io-ts';
+      import { table } from 'memoir';
+      import { commandOn, createFsm } from 'memoir/fsm';
+
+      const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+      const add = commandOn(tables)(t.string, (tx, id) => tx.tasks.insert({ id }));
+      const fsm = createFsm({ tables, commands: { add } });
+      fsm.apply({ index: 1, term: 1, data: fsm.encode('add', 't1', { at: 0 }) });
+      print(fsm.store.now().tasks.size);`,
+  },
+  {
+    entry: 'memoir/log/shared',
+    above: 'memoir',
+    kBMax: 10,
+    prints: [0, 1, 'function'],
+    source: `
+      import { sharedLog } from 'memoir/log/shared';
+      ${storeFrom('memoir')}
+      print(typeof sharedLog(() => undefined, { name: 'tasks' }).open);`,
+  },
+];
+
+/** A call with the thousands of arguments that `checkStack` needs, which a minifier could remove. */
+const STACK_GUARD = /\((0,){6000}/;
+
+/** With the platform `browser`, esbuild fails at an import of a module of Node. */
+async function bundle(contents) {
+  const { outputFiles } = await build({
+    stdin: { contents, resolveDir: fileURLToPath(new URL('..', import.meta.url)) },
+    // Otherwise the `paths` of tsconfig.json lead to the sources.
+    tsconfigRaw: {},
+    bundle: true,
+    minify: true,
+    platform: 'browser',
+    write: false,
+  });
+  return outputFiles[0].text;
+}
+
+/** Runs a bundle with globals that browsers have, and returns what it has printed. */
+function run(code) {
+  const printed = [];
+  const web = { AbortController, console, crypto, performance, queueMicrotask, TextDecoder, TextEncoder };
+  runInNewContext(code, { ...web, setTimeout, clearTimeout, print: (value) => printed.push(value) });
+  return printed;
+}
+
+/** The bundler appends `$1` to the second class of a name, which `console.log` and stack traces would show. */
+function renamedClasses() {
+  const dist = new URL('../dist/', import.meta.url);
+  const files = readdirSync(dist, { recursive: true }).filter(
+    (file) => file.endsWith('.js') && !file.startsWith('cli'),
+  );
+  return files.flatMap(
+    (file) => readFileSync(new URL(file, dist), 'utf8').match(/\w+(?=\$\d+ = class (\{|extends))/g) ?? [],
+  );
+}
+
+assert.deepEqual(renamedClasses(), [], 'two classes have the same name: rename one');
+
+const sizes = new Map();
+for (const { entry, above, kBMax, prints, source } of PROGRAMS) {
+  const code = await bundle(source);
+  assert.deepEqual(run(code), prints, `the bundle of ${entry} prints something else`);
+  assert.ok(STACK_GUARD.test(code), `the bundle of ${entry} has lost the stack guard`);
+  sizes.set(entry, gzipSync(code, { level: 9 }).length / 1000);
+  const kB = sizes.get(entry) - (above === undefined ? 0 : sizes.get(above));
+  const fits = kB <= kBMax;
+  const size = `${kB.toFixed(1)} kB${above === undefined ? '' : ` more than ${above}`}`;
+  console.log(`${fits ? 'ok  ' : 'FAIL'} ${entry}: ${size}, at most ${kBMax}`);
+  if (!fits) process.exitCode = 1;
+}
