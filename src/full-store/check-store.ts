@@ -1,4 +1,5 @@
 import { equalPlain } from '../codecs/values/equality.js';
+import { checkEngine } from '../features/consistency/check-engine.js';
 import { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import { streamIndexOf } from '../features/events/stream-index.js';
 import { checkProjection } from '../features/projections/check-projection.js';
@@ -23,7 +24,7 @@ export function checkStore(parts: FullParts): void {
 
 /** Compares the structures of a store with each other. @throws `Defect` if two disagree */
 export function checkStructures(parts: FullParts): void {
-  parts.engine.check();
+  checkEngine(parts.engine);
   parts.reconstruction.check();
   if (parts.retention.hasFullHistory) checkReplay(parts);
 }

@@ -1,7 +1,7 @@
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import type { ReplacementState } from '../features/snapshots/read-state.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
-import { Engine } from '../projections/tables/engine.js';
+import { Engine, hasSameDefinitions } from '../projections/tables/engine.js';
 import { inSlices } from '../platform/time-slices.js';
 import { LoadedState, type LoadPlan } from '../features/snapshots/snapshot-loader.js';
 import { sliceMsOf } from '../features/snapshots/snapshot.js';
@@ -92,7 +92,7 @@ export class SnapshotRestore {
   async whenLoaded<A>(act: (loaded: LoadedState) => A): Promise<Awaited<A>> {
     for (;;) {
       const loaded = this.#loaded;
-      if (loaded !== undefined && this.#parts.engine.hasSameDefinitions(loaded.engine)) {
+      if (loaded !== undefined && hasSameDefinitions(this.#parts.engine, loaded.engine)) {
         checkProjectionVersions(loaded, this.#parts);
         checkProjectionOptions(loaded, this.#parts);
         return await act(loaded);
@@ -104,7 +104,7 @@ export class SnapshotRestore {
   /** Loads the snapshot under the store's current schema, unless that is done. */
   async load(): Promise<void> {
     const { engine: present, streams } = this.#parts;
-    if (this.#loaded === undefined || !present.hasSameDefinitions(this.#loaded.engine)) {
+    if (this.#loaded === undefined || !hasSameDefinitions(present, this.#loaded.engine)) {
       const { engine, plan } = createLoadTarget(this.#parts, this.#options);
       const loaded = await LoadedState.loadInSlices(this.#image, engine, plan);
       checkState(loaded, this.#parts);

@@ -1,5 +1,6 @@
 import { afterEach } from 'vitest';
 
+import { checkEngine } from '../../src/features/consistency/check-engine.js';
 import { used } from './used-engines.js';
 
 /** Engines checked after a property test, which creates some in each run. */
@@ -9,5 +10,6 @@ const CHECKED_PER_PROPERTY = 10;
 afterEach(({ task }) => {
   const engines = [...used];
   used.clear();
-  for (const engine of engines.slice(task.file.name.includes('.property.') ? -CHECKED_PER_PROPERTY : 0)) engine.check();
+  for (const engine of engines.slice(task.file.name.includes('.property.') ? -CHECKED_PER_PROPERTY : 0))
+    checkEngine(engine);
 });

@@ -4,6 +4,7 @@ import { platform } from '../../platform/platform.js';
 import { TimeSlice } from '../../platform/time-slices.js';
 import type { PinnedState } from '../../projections/queries/view.js';
 import { applyBatch } from '../../projections/tables/apply-batch.js';
+import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
 import { Engine } from '../../projections/tables/engine.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import { ConditionSearch, firstWhere, type AnyFirstState, type Condition } from './first-where.js';
@@ -52,7 +53,7 @@ async function searchBatches(
 ): Promise<AnyFirstState | undefined> {
   const replay = new Engine(engine.definitions, engine.filterRows);
   // An index may have become unique after these batches.
-  replay.trackDuplicates();
+  trackDuplicates(replay);
   const stateAt = (offset: number): PinnedState => {
     return { version: replay.version, offset, tables: replay.tables, release: () => {} };
   };

@@ -3,9 +3,12 @@ import type { Feed, Listener } from '../../log/memory/feed.js';
 import { MemoirError } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/pacer.js';
 import { runStepsNow, type Steps } from '../../platform/steps.js';
+import { readableAt, type IndexRegistry } from '../../projections/indexes/index-registry.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
 import type { PinnedState } from '../../projections/queries/view.js';
+import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
 import { Engine } from '../../projections/tables/engine.js';
+import { checkEngine } from '../consistency/check-engine.js';
 import { Checkpoints, type CheckpointParts } from './checkpoints.js';
 import { ReplayedRange } from './replayed-range.js';
 import type { HistorySettings } from '../../projections/history/retention.js';
@@ -100,7 +103,7 @@ export class StateReconstruction implements Listener {
   }
 
   check(): void {
-    for (const { engine } of this.#ranges) engine.check();
+    for (const { engine } of this.#ranges) checkEngine(engine);
   }
 
   deliver(): void {
@@ -184,19 +187,30 @@ export class StateReconstruction implements Listener {
   *#load(source: StateSource, offset: number): Steps<Engine> {
     const { engine: current } = this.#parts;
     const engine = new Engine(current.definitionsAt(offset), current.filterRows);
-    for (const [name, { registry }] of engine.tables) registry.delegateTo(current.tables.get(name)!.registry, offset);
+    for (const [name, { registry }] of engine.tables) delegate(registry, current.tables.get(name)!.registry, offset);
     // An index may have become unique after this offset, so rows that share a key are allowed.
-    engine.trackDuplicates();
+    trackDuplicates(engine);
     yield* source.load(engine);
     return engine;
   }
 
   /** The indexes of all tables that a view at an offset can read. */
   #indexesAt(offset: number): readonly TableIndex[] {
-    return [...this.#parts.engine.tables.values()].flatMap(({ registry }) => registry.readableAt(offset));
+    return [...this.#parts.engine.tables.values()].flatMap(({ registry }) => readableAt(registry, offset));
   }
 }
 
 function isSame(some: readonly TableIndex[], others: readonly TableIndex[]): boolean {
   return some.length === others.length && some.every((index, i) => index === others[i]);
+}
+
+/** Lets the indexes of the current table decide which ones of its reconstruction at an offset can be read. */
+function delegate(registry: IndexRegistry, current: IndexRegistry, offset: number): void {
+  const pairs = readableAt(current, offset).map((index, i) => [index, registry.all[i]!] as const);
+  const own = new Map(pairs);
+  const theirs = new Map(pairs.map(([a, b]) => [b, a]));
+  registry.lookup = {
+    find: (name, at) => own.get(current.find(name, at))!,
+    assertNotDropped: (index) => current.assertNotDropped(theirs.get(index)!),
+  };
 }

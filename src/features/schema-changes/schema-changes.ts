@@ -2,16 +2,18 @@ import { checkOptions, invalidDefinition, MemoirError, show } from '../../platfo
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { platform } from '../../platform/platform.js';
+import { createIndex } from '../../projections/tables/create-index.js';
 import { expiryIndexName } from '../expiry/expiry-definition.js';
 import { compileAddedIndex } from '../../codecs/definitions/table.js';
 import { checkTableName } from '../../codecs/definitions/check-table-name.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
 import type { Abort } from '../../platform/abort.js';
-import type { IndexBuild } from '../../projections/indexes/index-build.js';
+import { IndexBuild } from './index-build.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { ProjectionParts } from '../projections/projections-feature.js';
 import { checkAddedRows } from '../references/check-added-rows.js';
 import type { TableConstraints } from '../../full-store/table-constraints.js';
+import { IndexChanges } from './index-changes.js';
 
 export type SchemaChangesParts = ProjectionParts & { readonly settings: { readonly constraints: TableConstraints } };
 
@@ -48,8 +50,9 @@ export class SchemaChanges {
     const { committer } = this.#parts;
     const state = this.#tableNamed(table);
     const plan = compileAddedIndex(state.definition, name, spec);
-    state.registry.assertNameFree(name);
-    const build = state.build(plan, committer.version);
+    const changes = IndexChanges.of(state.registry);
+    const build = new IndexBuild(createIndex(state, plan), state, committer.version);
+    changes.addBuild(build);
     let done = false;
     try {
       while (!done) {
@@ -60,17 +63,17 @@ export class SchemaChanges {
         done = this.#slice(build, budgetMs);
       }
     } finally {
-      if (!done) state.registry.removeBuild(build);
+      if (!done) changes.removeBuild(build);
     }
     // The index contains the rows of pending batches, so only views that include these batches can read it.
-    state.registry.publish(build, { offset: committer.head, version: committer.version });
+    changes.publish(build, { offset: committer.head, version: committer.version });
     try {
       await committer.waitForPending(false);
     } catch (error) {
       const current = this.#parts.engine.tables.get(table);
       // The pending batches failed because of a restore, and the restored table has this index.
       if (current !== state && current?.registry.all.some((index) => index.plan === plan) === true) return;
-      state.registry.discard(build.index);
+      changes.discard(build.index);
       this.#parts.liveQueries.onIndexDropped(build.index);
       throw error;
     }
@@ -96,7 +99,7 @@ export class SchemaChanges {
       const advice = 'keep it, or first rebuild the projection with folds and `indexes` that do without it';
       throw invalidDefinition(`indexes.${name}`, `the projection ${projection} needs this index: ${advice}`);
     }
-    registry.drop(index);
+    IndexChanges.of(registry).drop(index);
     this.#parts.liveQueries.onIndexDropped(index);
   }
 

@@ -6,6 +6,7 @@ import { StoredMetadata, type MetadataStart } from '../encoding/stored-metadata.
 import type { AnyBatch } from '../../log/batch.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { loadBatch, withReplacedRows } from '../../projections/tables/apply-batch.js';
+import { findDuplicate, stopTrackingDuplicates, trackDuplicates } from '../../projections/tables/duplicate-keys.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { logReadOptions, readBatches } from '../encoding/stored-batches.js';
 import { loadNewestSnapshot } from './newest-snapshot.js';
@@ -25,7 +26,7 @@ export async function readState(
   const empty = (): Engine => new Engine(definitions, filterRows, version);
   const loaded = await loadNewestSnapshot(recovery, empty);
   const { engine, head: start } = loaded ?? { engine: empty(), head: 0 };
-  engine.trackDuplicates();
+  trackDuplicates(engine);
   if (loaded !== undefined) metadata.reset(loaded);
   const rows = stateHash ? (loaded?.rows ?? new StateHash()) : undefined;
   let [head, at] = [start, loaded?.at ?? -Infinity];
@@ -78,8 +79,8 @@ function hashChanges(rows: StateHash, { changes }: AnyBatch): void {
 
 /** Checks unique indexes: one may have been made unique after the batches were written. @throws `UniqueViolation` */
 export function checkUniqueKeys(engine: Engine): void {
-  const duplicate = engine.findDuplicate();
-  if (duplicate === undefined) return engine.stopTrackingDuplicates();
+  const duplicate = findDuplicate(engine);
+  if (duplicate === undefined) return stopTrackingDuplicates(engine);
   const { table, index, key, slot } = duplicate;
   const { name } = index.plan;
   throw new MemoirError(

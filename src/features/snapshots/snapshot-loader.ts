@@ -8,7 +8,13 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
 import { duplicateKeyError } from '../../log/format/primary-key-migration.js';
 import type { VerifyingSink } from '../../log/format/snapshot-verifier.js';
-import type { Engine, DuplicateKey } from '../../projections/tables/engine.js';
+import {
+  findDuplicate,
+  stopTrackingDuplicates,
+  trackDuplicates,
+  type DuplicateKey,
+} from '../../projections/tables/duplicate-keys.js';
+import type { Engine } from '../../projections/tables/engine.js';
 import { inSlices, type Scheduler } from '../../platform/time-slices.js';
 import type { SnapshotSink, SnapshotMetadata } from '../../log/format/snapshot-decoder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
@@ -75,7 +81,7 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
     this.#wantsHash = stateHash;
     this.#hash = stateHash && !isVerified ? new StateHash() : undefined;
     engine.begin();
-    engine.trackDuplicates();
+    trackDuplicates(engine);
   }
 
   /** Loads a state into an empty engine step by step, and yields the result in the last step. */
@@ -124,9 +130,9 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
     }
     this.engine.endTransaction();
     if (allowsDuplicates) return;
-    const duplicate = this.engine.findDuplicate();
+    const duplicate = findDuplicate(this.engine);
     if (duplicate !== undefined) throw this.#violation(duplicate);
-    this.engine.stopTrackingDuplicates();
+    stopTrackingDuplicates(this.engine);
   }
 
   /** A snapshot of this state in the current format. The engine must not be written to while it is encoded. */

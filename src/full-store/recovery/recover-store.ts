@@ -24,6 +24,7 @@ import { assert } from '../../platform/assert.js';
 import { platform } from '../../platform/platform.js';
 import type { Retention } from '../../projections/history/retention.js';
 import { applyBatch, loadBatch, withReplacedRows } from '../../projections/tables/apply-batch.js';
+import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
 import { Engine } from '../../projections/tables/engine.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { LogArchive, type ArchivedLog } from '../archive/log-archive.js';
@@ -122,7 +123,7 @@ export async function recoverStore(options: RecoverOptions): Promise<RecoveredSt
   const known = isEager ? await readBeforeSnapshot(durableLog, firstLoaded(options, undefined)) : [];
   const loaded = await loadNewestSnapshot(recovery, empty);
   const { engine, head: snapshotHead } = loaded ?? { engine: empty(), head: 0 };
-  engine.trackDuplicates();
+  trackDuplicates(engine);
   if (loaded !== undefined) {
     forgetMissingTables(loaded, settings.projections);
     metadata.reset(loaded);

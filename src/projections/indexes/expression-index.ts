@@ -1,4 +1,3 @@
-import { assert } from '../../platform/assert.js';
 import type { IndexDefinition, Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, compareParts, indexError, type Key, type IndexName } from '../../codecs/keys/key.js';
 import { EntryArray } from './tree/entry-array.js';
@@ -172,20 +171,13 @@ export class ExpressionIndex implements TableIndex, EntryKeyReader, KeyMatcher {
     this.history.endTransaction();
   }
 
-  check(): void {
-    this.tree.check();
-    this.history.check();
-    // While duplicates are possible, the hash finds only one row per key.
-    for (const [ref] of this.#hash === undefined || this.possibleDuplicates !== undefined ? [] : this.tree.entries()) {
-      const key = this.fullKey(ref);
-      const found = this.findSlot(key.slice(0, key.length - this.#primaryKeyWidth));
-      assert(found === this.#slots[ref], 'the hash table finds every key of a unique index');
-    }
-    assert((this.#hash?.size ?? this.tree.size) === this.tree.size, 'the hash table has no other entries');
-    const owned = this.#refs.flatMap((refs, slot) => (refs ?? []).filter((ref) => this.#slots[ref] === slot));
-    const entries = [...this.tree.entries()].map(([ref]) => ref);
-    const isComplete = owned.length === entries.length && new Set([...owned, ...entries]).size === owned.length;
-    assert(isComplete, 'every entry belongs to exactly one row');
+  get hashedKeys(): number | undefined {
+    return this.#hash?.size;
+  }
+
+  /** By slot: the refs of its entries. */
+  get refs(): readonly (readonly number[] | undefined)[] {
+    return this.#refs;
   }
 
   #insertEntries(slot: number, keys: readonly Key[], added: (i: number) => number): void {

@@ -8,7 +8,6 @@ import { orderByValues, type RefList } from './tree/order-by-values.js';
 import { UniqueKeyMap, type KeyMatcher } from './unique-key-map.js';
 import { IndexHistory } from './history/index-history.js';
 import { hashFields, hashKey } from './key-hash.js';
-import { checkCachedRows } from './leaf-rows.js';
 import { encodeFieldsPrefix } from './tree/key-prefix.js';
 import type { EntryKeyReader } from './tree/entry-key-reader.js';
 import { OrderedTree } from './tree/ordered-tree.js';
@@ -164,16 +163,8 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
     this.history.endTransaction();
   }
 
-  check(): void {
-    // First, since the check of the tree inserts pending entries, which invalidates leaves.
-    checkCachedRows(this.tree.leaves, this.#rows);
-    this.tree.check();
-    this.history.check();
-    // While duplicates are possible, the hash finds only one row per key.
-    if (this.#hash === undefined || this.possibleDuplicates !== undefined) return;
-    for (const [slot] of this.tree.entries())
-      assert(this.findSlot(this.fullKey(slot)) === slot, 'the hash table finds every key of a unique index');
-    assert(this.#hash.size === this.tree.size, 'the hash table has no other entries');
+  get hashedKeys(): number | undefined {
+    return this.#hash?.size;
   }
 
   #add(slot: number, row: Row, added: number): void {

@@ -1,18 +1,17 @@
-import { assert } from '../../platform/assert.js';
-import { invalidDefinition, MemoirError, show } from '../../platform/errors.js';
+import { MemoirError, show } from '../../platform/errors.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import type { IndexBuild } from './index-build.js';
-import type { MaintainedIndex, TableIndex } from './table-index.js';
+import type { MaintainedIndex, TableIndex, UnfinishedIndex } from './table-index.js';
 
-/** The registry that a reconstructed table delegates to, and how the indexes of both correspond. */
-interface Delegate {
-  readonly registry: IndexRegistry;
-  readonly own: ReadonlyMap<TableIndex, TableIndex>;
-  readonly other: ReadonlyMap<TableIndex, TableIndex>;
+/** Decides which indexes readers get, where that depends on more than their names. */
+export interface IndexLookup {
+  find(name: unknown, offset: number): TableIndex;
+  assertNotDropped(index: TableIndex): void;
+  /** Called when another table replaces this one. */
+  handOver?(to: IndexRegistry): void;
 }
 
 /** The first offset at which an index can be read, and its version. */
-interface ReadableFrom {
+export interface ReadableFrom {
   readonly offset: number;
   readonly version: number;
 }
@@ -30,17 +29,13 @@ class InternedList {
   }
 }
 
-/** The indexes of a table, including those being built and those dropped. */
+/** The indexes of a table, including those being built. */
 export class IndexRegistry {
-  readonly #table: string;
-  readonly #builds: IndexBuild[] = [];
-  /** The indexes that were added later, with the offset from which they can be read; see `#delegate`. */
-  #readableFrom: Map<TableIndex, ReadableFrom> | undefined;
-  /** Dropped indexes that a reader may still hold; undefined if there are none. */
-  #droppedIndexes: WeakSet<TableIndex> | undefined;
-  readonly #droppedNames = new Set<string>();
-  /** For the table of a reconstructed state: the registry that decides which indexes can be read. */
-  #delegate: Delegate | undefined;
+  /** The indexes that were added later, with the offset from which they can be read. */
+  readonly readableFrom = new Map<TableIndex, ReadableFrom>();
+  /** Undefined while the table has the indexes that it was defined with. */
+  lookup: IndexLookup | undefined;
+  #builds: readonly UnfinishedIndex[] = [];
   #byName: ReadonlyMap<string, TableIndex> = new Map();
   #unique: readonly TableIndex[] = [];
   #maintained: readonly MaintainedIndex[];
@@ -51,12 +46,11 @@ export class IndexRegistry {
 
   /** @param all the primary index, then the others */
   constructor(
-    table: string,
+    readonly table: string,
     public all: readonly TableIndex[],
   ) {
-    this.#table = table;
     this.#maintained = all;
-    this.#setIndexes(all);
+    this.setIndexes(all);
   }
 
   /** The unique indexes except the primary one, whose keys the table itself looks up. */
@@ -69,7 +63,7 @@ export class IndexRegistry {
     return this.#maintained;
   }
 
-  get builds(): readonly IndexBuild[] {
+  get builds(): readonly UnfinishedIndex[] {
     return this.#builds;
   }
 
@@ -94,113 +88,42 @@ export class IndexRegistry {
     for (const { tree } of this.all) tree.leaves.cache.invalidateRow(slot);
   }
 
-  /** The version from which an index is complete; 0 if it was there from the beginning. */
-  readableSince(index: TableIndex): number {
-    return this.#readableFrom?.get(index)?.version ?? 0;
-  }
-
-  readableAt(offset: number): readonly TableIndex[] {
-    const since = this.#readableFrom;
-    return since === undefined ? this.all : this.all.filter((index) => (since.get(index)?.offset ?? 0) <= offset);
-  }
-
-  /** For a table that reconstructs another's state at an offset: has the indexes that are readable there. */
-  delegateTo(other: IndexRegistry, offset: number): void {
-    const theirs = other.readableAt(offset);
-    const pairs = theirs.map((index, i) => [index, this.all[i]!] as const);
-    this.#delegate = { registry: other, own: new Map(pairs), other: new Map(pairs.map(([a, b]) => [b, a])) };
+  /** The indexes that can be read, by name. */
+  get byName(): ReadonlyMap<string, TableIndex> {
+    return this.#byName;
   }
 
   /** Finds an index by name, for a reader at an offset. @throws `RangeInvalid`, `IndexDropped`, `IndexNotYet` */
   find(name: unknown, offset: number): TableIndex {
-    if (this.#delegate !== undefined) return this.#delegate.own.get(this.#delegate.registry.find(name, offset))!;
+    return this.lookup === undefined ? this.named(name) : this.lookup.find(name, offset);
+  }
+
+  /** @throws `RangeInvalid` */
+  named(name: unknown): TableIndex {
     const index = this.#byName.get(name as string);
-    if (index === undefined) throw this.#unknownError(name);
-    const since = this.#readableFrom?.get(index);
-    if (since !== undefined && offset < since.offset) throw this.#notYetError(index, since.offset);
-    return index;
+    if (index !== undefined) return index;
+    const { table } = this;
+    const names = [...this.#byName.keys()].join(', ');
+    throw new MemoirError('RangeInvalid', `${table} has no index ${show(name)}: it has ${names}`, { table });
   }
 
   /** Checks that an index which a scan is reading has not been dropped. @throws `IndexDropped` */
   assertNotDropped(index: TableIndex): void {
-    if (this.#delegate !== undefined) return this.#delegate.registry.assertNotDropped(this.#delegate.other.get(index)!);
-    if (this.#droppedIndexes?.has(index) === true) throw this.#droppedError(index.plan.name);
+    this.lookup?.assertNotDropped(index);
   }
 
-  /** Checks that no index has this name, including those being built. @throws `DefinitionInvalid` */
-  assertNameFree(name: string): void {
-    const built = this.#builds.some(({ plan }) => plan.name === name);
-    if (!built && !this.#byName.has(name)) return;
-    const problem = `${this.#table} ${built ? 'is building' : 'has'} an index of this name`;
-    throw invalidDefinition(`indexes.${name}`, `${problem}: choose another name, or drop that index first`);
-  }
-
-  /** Starts updating an index that cannot be read yet. */
-  addBuild(build: IndexBuild): void {
-    this.#builds.push(build);
-    this.#setIndexes(this.all);
-  }
-
-  removeBuild(build: IndexBuild): void {
-    const at = this.#builds.indexOf(build);
-    assert(at >= 0, 'the index is being built');
-    this.#builds.splice(at, 1);
-    this.#setIndexes(this.all);
-  }
-
-  publish(build: IndexBuild, since: ReadableFrom): void {
-    this.removeBuild(build);
-    this.#readableFrom ??= new Map();
-    this.#readableFrom.set(build.index, since);
-    this.#setIndexes([...this.all, build.index]);
-  }
-
-  drop(index: TableIndex): void {
-    this.#droppedNames.add(index.plan.name);
-    this.discard(index);
-  }
-
-  /** Takes over the names of dropped indexes from a previous registry of this table, for error messages. */
-  inheritDropped(other: IndexRegistry): void {
-    for (const name of other.#droppedNames) this.#droppedNames.add(name);
-  }
-
-  /** Removes an index without remembering its name. */
-  discard(index: TableIndex): void {
-    this.#droppedIndexes ??= new WeakSet();
-    this.#droppedIndexes.add(index);
-    this.#readableFrom?.delete(index);
-    this.#setIndexes(this.all.filter((one) => one !== index));
-  }
-
-  #setIndexes(all: readonly TableIndex[]): void {
+  setIndexes(all: readonly TableIndex[], builds = this.#builds): void {
     this.all = all;
-    this.#maintained = this.#builds.length === 0 ? all : [...all, ...this.#builds];
+    this.#builds = builds;
+    this.#maintained = builds.length === 0 ? all : [...all, ...builds];
     this.#emptyList = new InternedList([]);
     this.#lastUpdated = [];
     this.#unique = all.slice(1).filter(({ plan }) => plan.unique);
     this.#byName = new Map(all.map((index) => [index.plan.name, index]));
   }
+}
 
-  #unknownError(name: unknown): MemoirError {
-    if (this.#droppedNames.has(name as string)) return this.#droppedError(name as string);
-    const table = this.#table;
-    const names = [...this.#byName.keys()].join(', ');
-    return new MemoirError('RangeInvalid', `${table} has no index ${show(name)}: it has ${names}`, { table });
-  }
-
-  #droppedError(index: string): MemoirError {
-    const table = this.#table;
-    const names = [...this.#byName.keys()].join(', ');
-    return new MemoirError('IndexDropped', `${table}.${index} was dropped: use one of ${names}`, { table, index });
-  }
-
-  #notYetError({ plan }: TableIndex, offset: number): MemoirError {
-    return new MemoirError(
-      'IndexNotYet',
-      `the index ${this.#table}.${plan.name} was added at offset ${offset}, after this view: ` +
-        'use another index, or a view at that offset or later',
-      { table: this.#table, index: plan.name, offset },
-    );
-  }
+/** The indexes that a view at an offset can read. */
+export function readableAt({ all, readableFrom }: IndexRegistry, offset: number): readonly TableIndex[] {
+  return readableFrom.size === 0 ? all : all.filter((index) => (readableFrom.get(index)?.offset ?? 0) <= offset);
 }

@@ -30,13 +30,7 @@ export function cachedRows(
   return list;
 }
 
-/** Throws if the cache differs from the leaves and the rows. */
-export function checkCachedRows(leaves: Leaves, rows: ChunkedArray<Row>): void {
-  const numbers = Array.from({ length: leaves.length }, (_, index) => leaves.leafAt(index));
-  leaves.cache.check(numbers, (index) => readRows(leaves, index, rows));
-}
-
-function readRows(leaves: Leaves, index: number, rows: ChunkedArray<Row>): readonly Row[] {
+export function readRows(leaves: Leaves, index: number, rows: ChunkedArray<Row>): readonly Row[] {
   const count = leaves.take({ leaf: index, at: 0 }, { leaf: index + 1, at: 0 }, slots, LEAF_SIZE);
   // oxlint-disable-next-line unicorn/no-new-array -- the same kind of array as the other blocks of a scan
   const list = new Array<Row>(count);

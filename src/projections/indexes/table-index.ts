@@ -20,6 +20,8 @@ export interface TableIndex {
   readonly changedAt: number;
   /** Bytes of the tree and the hash table; keys stored beside them are estimated. */
   readonly bytes: number;
+  /** The number of keys in the hash table; undefined if the index has none. */
+  readonly hashedKeys: number | undefined;
   /** Unique indexes only. If set to a list, the index adds the slots of rows whose key another row may also have. */
   possibleDuplicates: number[] | undefined;
   /** The number of parts of an index key; 0 while unknown. */
@@ -50,8 +52,6 @@ export interface TableIndex {
   undoRemove(slot: number, row: Row): void;
   /** Ends the transaction and drops its undo information. */
   endTransaction(): void;
-  /** Checks the structures against each other; throws on a mismatch. */
-  check(): void;
 }
 
 /** What every write updates: an index, or one that is being built. */
@@ -60,6 +60,17 @@ export type MaintainedIndex = Pick<
   | ('plan' | 'tree' | 'history' | 'prepare' | 'needsUpdate' | 'endTransaction')
   | ('remove' | 'insert' | 'undoInsert' | 'undoRemove')
 >;
+
+/** An index that is being built. Writes update it, but nobody can read it yet. */
+export interface UnfinishedIndex extends MaintainedIndex {
+  readonly index: TableIndex;
+  /** The number of slots that are indexed, and of all slots. */
+  readonly progress: { readonly done: number; readonly of: number };
+  /** True while rows may share a key of this unique index. */
+  readonly hasConflicts: boolean;
+  /** The row of a slot, if the index has its entries. */
+  readonly indexedRowAt: (slot: number) => Row | undefined;
+}
 
 /** Another row that has the same unique key. */
 export interface UniqueConflict {

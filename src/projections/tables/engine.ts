@@ -6,18 +6,12 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
+import { readableAt } from '../indexes/index-registry.js';
 import { RollbackLog } from './rollback-log.js';
-import type { UniqueConflict, TableIndex } from '../indexes/table-index.js';
 import type { ExpiringTable } from '../../features/expiry/expiring-table.js';
 import type { Quotas } from '../../features/quotas/quotas.js';
 import type { References } from '../../features/references/references.js';
 import { TableState } from './table-state.js';
-
-/** A key of a unique index that two rows share; `slot` is the other row's. */
-export interface DuplicateKey extends UniqueConflict {
-  readonly table: TableState;
-  readonly index: TableIndex;
-}
 
 /** During a load, pending index entries are flushed after this many writes. */
 const LOAD_FLUSH_WRITES = 2 ** 20;
@@ -37,7 +31,6 @@ export class Engine {
   #version: number;
   /** The number of writes made by `load`. */
   #loaded = 0;
-  /** The floor of the last `trim`. */
   #floor = 0;
   /** False during a change of several steps, and from then on if one was interrupted. */
   isIntact = true;
@@ -78,21 +71,9 @@ export class Engine {
   definitionsAt(offset: number): ReadonlyMap<string, TableDefinition> {
     return new Map(
       this.#tables.map(({ name, definition, registry }) => {
-        const secondary = registry.readableAt(offset).filter((index) => index.plan.name !== PRIMARY);
+        const secondary = readableAt(registry, offset).filter((index) => index.plan.name !== PRIMARY);
         return [name, { ...definition, indexes: secondary.map(({ plan }) => plan) }];
       }),
-    );
-  }
-
-  hasSameDefinitions(other: Engine): boolean {
-    const mine = this.definitions;
-    const others = other.definitions;
-    return (
-      mine.size === others.size &&
-      [...mine].every(([name, { indexes }]) => {
-        const plans = others.get(name)?.indexes;
-        return plans?.length === indexes.length && plans.every((plan, i) => plan === indexes[i]);
-      })
     );
   }
 
@@ -101,7 +82,7 @@ export class Engine {
     assert(this.#rollbackLog.length === 0, 'no transaction is running');
     for (const [name, { registry }] of other.#byName) {
       const before = this.#byName.get(name)?.registry;
-      if (before !== undefined) registry.inheritDropped(before);
+      before?.lookup?.handOver?.(registry);
     }
     this.#byName = other.#byName;
     this.#tables = other.#tables;
@@ -275,33 +256,22 @@ export class Engine {
     return this.#tables.reduce((sum, table) => sum + table.retainedVersions, 0);
   }
 
-  /** Makes unique indexes record rows that may share a key with another row. */
-  trackDuplicates(): void {
-    for (const { registry } of this.#tables) for (const index of registry.unique) index.possibleDuplicates = [];
+  /** The floor of the last `trim`. */
+  get floor(): number {
+    return this.#floor;
   }
+}
 
-  stopTrackingDuplicates(): void {
-    for (const { registry } of this.#tables) for (const index of registry.unique) index.possibleDuplicates = undefined;
-  }
-
-  /** Finds two rows with the same unique key, since `trackDuplicates`: folds and loads do not check uniqueness. */
-  findDuplicate(): DuplicateKey | undefined {
-    for (const table of this.#tables) {
-      for (const index of table.registry.unique) {
-        for (const slot of index.possibleDuplicates ?? []) {
-          const row = table.rows.at(slot);
-          const conflict = row === undefined ? undefined : index.findConflict(slot, row);
-          if (conflict !== undefined) return { table, index, ...conflict };
-        }
-      }
-    }
-    return undefined;
-  }
-
-  check(): void {
-    assert(this.#rollbackLog.length === 0, 'no transaction is running');
-    for (const table of this.#tables) table.check(this.#floor);
-  }
+export function hasSameDefinitions(engine: Engine, other: Engine): boolean {
+  const mine = engine.definitions;
+  const others = other.definitions;
+  return (
+    mine.size === others.size &&
+    [...mine].every(([name, { indexes }]) => {
+      const plans = others.get(name)?.indexes;
+      return plans?.length === indexes.length && plans.every((plan, i) => plan === indexes[i]);
+    })
+  );
 }
 
 function inconsistentState(): MemoirError {

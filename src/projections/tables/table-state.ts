@@ -1,18 +1,15 @@
 import { assert } from '../../platform/assert.js';
-import type { IndexDefinition, Row } from '../../codecs/definitions/index-definition.js';
+import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { ChunkedArray } from '../indexes/chunked-array.js';
-import { checkAgainstRows } from '../indexes/consistency-check.js';
 import { grown } from '../indexes/tree/entry-array.js';
 import { UniqueKeyMap, type KeyMatcher } from '../indexes/unique-key-map.js';
-import { IndexBuild } from '../indexes/index-build.js';
 import { IndexRegistry } from '../indexes/index-registry.js';
 import type { RollbackLog } from './rollback-log.js';
 import { hashKey, hashStringKey } from '../indexes/key-hash.js';
 import { prefetchFor, type Prefetch } from './row-prefetch.js';
 import { RowVersions } from './row-versions.js';
-import { checkVersions } from './check-versions.js';
 import { createIndex, createPrimaryIndex } from './create-index.js';
 import { PrimaryKey } from './primary-key.js';
 import { RowCountHistory } from './row-count-history.js';
@@ -67,13 +64,6 @@ export class TableState implements KeyMatcher {
     this.primary = createPrimaryIndex(this);
     const secondary = indexes.map((index) => createIndex(this, index));
     this.registry = new IndexRegistry(name, [this.primary, ...secondary]);
-  }
-
-  /** Starts building an index, which cannot be read until it is published; its entries count from version `since`. */
-  build(plan: IndexDefinition, since: number): IndexBuild {
-    const build = new IndexBuild(createIndex(this, plan), this, since);
-    this.registry.addBuild(build);
-    return build;
   }
 
   /** Infinity includes the running transaction. */
@@ -309,35 +299,9 @@ export class TableState implements KeyMatcher {
     return newestOld === 0 ? [current] : [...this.#oldVersions.versionsOf(newestOld), current];
   }
 
-  /** Checks all structures against each other, for versions from `floor` on; throws on a mismatch. */
-  check(floor: number): void {
-    let live = 0;
-    const size = new RowSize({ ...this.definition, isMeasured: this.rowSize.isMeasured });
-    for (const [slot, row] of this.rows.entries()) {
-      assert(this.#newestWrites[slot] === 0, 'no slot refers to the rollback log after its transaction');
-      if (row === undefined) continue;
-      live++;
-      size.replace(undefined, row);
-      assert(this.slotOf(this.keyOf(row)) === slot, 'the hash table finds every row');
-    }
-    assert(live === this.#rowCount.current, 'the row count is correct');
-    assert(this.rowSize.current === size.current, 'the size of all rows is correct');
-    assert(this.#slotByKey.size === live + this.#deletedCount, 'the hash table has current and old rows');
-    checkVersions(this, this.#deletedCount);
-    this.#checkFree();
-    for (const build of this.registry.builds) build.check();
-    for (const index of this.indexes) index.check();
-    const sinceOf = (index: TableIndex): number => Math.max(floor, this.registry.readableSince(index));
-    const indexes = this.indexes.map((index) => ({ index, since: sinceOf(index) }));
-    checkAgainstRows(indexes, this.rows.length, (slot) => this.versionsOf(slot));
-  }
-
-  #checkFree(): void {
-    assert(this.#free.length + this.#rowCount.current + this.#deletedCount === this.rows.length, 'no slot is lost');
-    for (const slot of this.#free) {
-      const [since, newestOld] = this.#numbers.subarray(slot << SLOT_BITS);
-      assert(this.rows.at(slot) === undefined && newestOld === 0 && since === -1, 'a free slot is empty');
-    }
+  /** The state of the slots, for consistency checks. */
+  get slots(): { readonly free: readonly number[]; readonly deleted: number; readonly hashed: number } {
+    return { free: this.#free, deleted: this.#deletedCount, hashed: this.#slotByKey.size };
   }
 
   hasKey(slot: number, key: Key, skipped: 0 | 1): boolean {

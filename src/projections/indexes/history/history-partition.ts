@@ -1,4 +1,3 @@
-import { assert } from '../../../platform/assert.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../../codecs/keys/key.js';
 import { compareBounds, type RangeBound } from '../../../codecs/keys/key-range.js';
@@ -14,14 +13,6 @@ const LEAF_FILL = LEAF_MAX - LEAF_MAX / 4;
 
 /** The most leaves whose entries are allocated together, which takes 448 KiB. */
 const CHUNK_LEAVES = 32;
-
-/** An entry that was removed from the tree. */
-export interface RemovedEntry {
-  readonly key: Key;
-  readonly slot: number;
-  readonly added: number;
-  readonly removed: number;
-}
 
 /** Reads the key and the row of an entry from its source. */
 export interface SourceReader<S> {
@@ -182,40 +173,9 @@ export class HistoryPartition<S> implements TieBreaker {
     encodePrefix(this.#reader.keyOf(this.#run.sources[ref]!), false, 0x00, into, skip);
   }
 
-  *entries(): Generator<RemovedEntry> {
-    for (const leaf of this.leaves) {
-      const { lifetimes, slots } = leaf.columns;
-      for (let i = 0; i < leaf.count; i++) {
-        const at = leaf.start + i;
-        const [added, removed] = [lifetimes[2 * at]!, lifetimes[2 * at + 1]!];
-        yield { key: this.keyAt(leaf, i), slot: slots[at]!, added, removed };
-      }
-    }
-  }
-
-  check(): void {
-    const prefix = new Float64Array(PREFIX_WORDS);
-    let before: Key | undefined;
-    let size = 0;
-    for (let index = 0; index < this.leaves.length; index++) {
-      const leaf = this.leafAt(index);
-      const { count, start, sources } = leaf;
-      const prefixes = leaf.columns.prefixes.subarray(PREFIX_WORDS * start);
-      assert(count <= LEAF_MAX && (count > 0 || this.leaves.length === 1), 'no leaf is empty or too large');
-      assert(sources.length === count, 'a leaf has one source per entry');
-      const firsts = this.#firstPrefixes.subarray(PREFIX_WORDS * index, PREFIX_WORDS * (index + 1));
-      assert(index === 0 || firsts.every((number, i) => number === prefixes[i]), 'every leaf has its first prefix');
-      for (let i = 0; i < count; i++) {
-        const key = this.keyAt(leaf, i);
-        assert(before === undefined || compareKeys(before, key) <= 0, 'the entries of a partition are in order');
-        encodePrefix(key, false, 0x00, prefix);
-        for (let k = 0; k < PREFIX_WORDS; k++)
-          assert(prefix[k] === prefixes[PREFIX_WORDS * i + k], 'every entry has the prefix of its key');
-        before = key;
-      }
-      size += count;
-    }
-    assert(size === this.size, 'the size of a partition is correct');
+  /** `PREFIX_WORDS` numbers for each leaf. */
+  get firstPrefixes(): Float64Array {
+    return this.#firstPrefixes;
   }
 
   /** Appends the buffered entries that belong to one leaf, starting at `from`; returns the index of the next one. */

@@ -1,9 +1,8 @@
-import { assert } from '../../../platform/assert.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { Key } from '../../../codecs/keys/key.js';
 import { checkStack, hasStack } from '../../../platform/stack-guard.js';
 import type { EntryArray } from '../tree/entry-array.js';
-import { HistoryPartition, type RemovedEntry, type SourceReader } from './history-partition.js';
+import { HistoryPartition, type SourceReader } from './history-partition.js';
 import { PartitionBuffer } from './partition-buffer.js';
 import { RemovalQueue } from './removal-queue.js';
 
@@ -39,9 +38,15 @@ export interface AnyIndexHistory {
   partitionsAt(version: number): readonly HistoryPartition<unknown>[];
   /** Drops the partitions that no version from `floor` on sees. */
   trim(floor: number): void;
-  /** Every entry, in no particular order. */
-  entries(): Iterable<RemovedEntry>;
-  check(): void;
+  readonly contents: HistoryContents;
+}
+
+/** What a history consists of, for consistency checks. */
+export interface HistoryContents {
+  readonly sources: SourceReader<unknown>;
+  readonly pending: Pick<RemovalQueue<unknown>, 'chunks' | 'length' | 'visible'>;
+  readonly levels: readonly (readonly HistoryPartition<unknown>[])[];
+  readonly nextDrop: number;
 }
 
 /** By level: the entries being flushed. Shared, since only one index flushes at a time. */
@@ -159,31 +164,8 @@ export class IndexHistory<S> implements AnyIndexHistory {
     if (floor >= this.#nextDrop) this.#dropPartitions(floor);
   }
 
-  /** Every entry, in no particular order, without flushing. */
-  *entries(): Generator<RemovedEntry> {
-    for (const partition of this.#levels.flat()) yield* partition.entries();
-    for (const { source, ...entry } of this.#pending.entries()) yield { key: this.#sources.keyOf(source), ...entry };
-  }
-
-  check(): void {
-    this.#pending.check();
-    let flushed = 0;
-    for (const [level, partitions] of this.#levels.entries()) {
-      let before = -Infinity;
-      for (const partition of partitions) {
-        assert(before <= partition.firstRemoved, 'partitions do not overlap');
-        assert(partition.lastRemoved >= this.#nextDrop, 'no partition can be dropped before the noted version');
-        partition.check();
-        for (const { added, removed } of partition.entries()) {
-          assert(levelOf(removed - added) === level, 'every entry is in the level of its lifetime');
-          const isCovered = removed >= partition.firstRemoved && removed <= partition.lastRemoved;
-          assert(isCovered, 'every entry is in the partition of its removal');
-        }
-        before = partition.lastRemoved;
-        flushed += partition.size;
-      }
-    }
-    assert(flushed === this.#flushed, 'the number of flushed entries is correct');
+  get contents(): HistoryContents {
+    return { sources: this.#sources, pending: this.#pending, levels: this.#levels, nextDrop: this.#nextDrop };
   }
 
   #dropPartitions(floor: number): void {
@@ -233,7 +215,7 @@ export class IndexHistory<S> implements AnyIndexHistory {
   }
 }
 
-function levelOf(lifetime: number): number {
+export function levelOf(lifetime: number): number {
   let level = 0;
   while (lifetime >= lifetimeMax(level)) level++;
   return level;

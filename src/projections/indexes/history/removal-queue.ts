@@ -1,4 +1,3 @@
-import { assert } from '../../../platform/assert.js';
 import { EntryArray } from '../tree/entry-array.js';
 
 /** Initial capacity: most indexes remove few entries. Each further chunk doubles the capacity … */
@@ -6,14 +5,6 @@ const CAPACITY_MIN = 8;
 
 /** … up to this. */
 const CAPACITY_MAX = 4096;
-
-/** A removed entry; its key is read from `source`. */
-interface Removal<S> {
-  readonly source: S;
-  readonly slot: number;
-  readonly added: number;
-  readonly removed: number;
-}
 
 /** A chunk of removed entries, in columns; those from `start` to `end` are in use. */
 class RemovalChunk<S> {
@@ -132,29 +123,9 @@ export class RemovalQueue<S> {
     if (this.#chunks[0]!.capacity === CAPACITY_MAX) this.#chunks[0] = new RemovalChunk(CAPACITY_MIN);
   }
 
-  /** The entries that some version sees, oldest first. */
-  *entries(): Generator<Removal<S>> {
-    for (const chunk of this.#chunks) {
-      for (let at = chunk.start; at < chunk.end; at++) {
-        const [added, removed] = [chunk.entries.addedAt(at), chunk.times[2 * at]!];
-        if (added < removed) yield { source: chunk.sources[at]!, slot: chunk.entries.refs[at]!, added, removed };
-      }
-    }
-  }
-
-  check(): void {
-    let [length, visible, before] = [0, 0, -Infinity];
-    for (const chunk of this.#chunks) {
-      for (let at = chunk.start; at < chunk.end; at++) {
-        const [removed, since] = chunk.times.subarray(2 * at) as unknown as [number, number];
-        assert(before <= removed, 'removed entries are in the order of removal');
-        assert(chunk.entries.addedAt(at) <= removed && since <= removed, 'no entry is removed before it is added');
-        if (chunk.isVisible(at)) visible++;
-        length++;
-        before = removed;
-      }
-    }
-    assert(length === this.#length && visible === this.#visible, 'the counts of the removal queue are correct');
+  /** Oldest first. */
+  get chunks(): readonly Chunk<S>[] {
+    return this.#chunks;
   }
 
   #newChunk(before: number): RemovalChunk<S> {

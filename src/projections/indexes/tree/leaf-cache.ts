@@ -1,4 +1,3 @@
-import { assert } from '../../../platform/assert.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { grown } from './entry-array.js';
 import type { EntryLocator } from './entry-locator.js';
@@ -20,11 +19,15 @@ export class LeafCache {
   #lists: (readonly Row[] | undefined)[] = [];
   /** By leaf: the entries that scans have asked for since it last changed. */
   #reads = NO_READS;
-  /** The number of rows in all lists. */
   #size = 0;
 
   constructor(locator: EntryLocator) {
     this.#locator = locator;
+  }
+
+  /** The number of rows in all lists. */
+  get size(): number {
+    return this.#size;
   }
 
   get bytes(): number {
@@ -67,21 +70,5 @@ export class LeafCache {
     this.#lists = [];
     this.#reads = NO_READS;
     this.#size = 0;
-  }
-
-  /**
-   * @param leaves the number of every leaf of the tree, in key order
-   * @param rowsOf reads the rows of the leaf at an index of that list
-   */
-  check(leaves: readonly number[], rowsOf: (index: number) => readonly Row[]): void {
-    let size = 0;
-    for (const [index, leaf] of leaves.entries()) {
-      const list = this.get(leaf);
-      if (list === undefined) continue;
-      const rows = rowsOf(index);
-      assert(list.length === rows.length && list.every((row, i) => row === rows[i]), 'cached rows are current');
-      size += list.length;
-    }
-    assert(size === this.#size, 'only leaves of the tree are cached');
   }
 }

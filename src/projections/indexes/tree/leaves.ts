@@ -1,6 +1,5 @@
-import { assert } from '../../../platform/assert.js';
 import { LeafStorage, LEAF_SIZE, LEAF_BITS, type EntryPosition } from './leaf-storage.js';
-import { ADDED, EntryArray, ENTRY_BITS, grown } from './entry-array.js';
+import { EntryArray, ENTRY_BITS, grown } from './entry-array.js';
 import { completeOrder, copyRefs, freeRemoved, REMOVED } from './leaf-order.js';
 import { LeafCache } from './leaf-cache.js';
 import { CAPACITY, COUNT, SORTED, STATE_BITS, statesOf, USED } from './leaf-states.js';
@@ -294,42 +293,9 @@ export class Leaves {
     return entries;
   }
 
-  check(): void {
-    let size = 0;
-    for (let index = 0; index < this.#length; index++) {
-      const count = this.countOf(index);
-      assert(count <= LEAF_SIZE && (count > 0 || this.#length === 1), 'no leaf is empty or too large');
-      if (count > 0) this.#checkFirst(index);
-      this.#checkOrder(this.#directory[index]!);
-      this.#hints.check(this.#directory[index]!, this.#storage, count);
-      size += count;
-    }
-    assert(size === this.#size, 'the size of the tree is correct');
-    assert(this.locator.balance === size, 'the locator has exactly the entries of the tree');
-    assert(this.#length + this.#free.length === this.#used, 'every leaf is either in the directory or free');
-  }
-
-  #checkFirst(index: number): void {
-    const first = this.#directory[index]! << ENTRY_BITS;
-    const there = this.cellAt(index, 0) << ENTRY_BITS;
-    for (let i = 0; i < ADDED; i++) {
-      const same = this.firstEntries.numbers[first + i] === this.entriesOf(index).numbers[there + i];
-      assert(same, 'the directory has the first prefix of every leaf');
-    }
-  }
-
-  #checkOrder(leaf: number): void {
-    const entries = this.#storage.chunkOf(leaf);
-    const start = this.#storage.startOf(leaf);
-    const order = this.#storage
-      .orderOf(leaf)
-      .subarray(start, start + LEAF_SIZE)
-      .map((packed) => packed & (LEAF_SIZE - 1));
-    assert(new Set(order).size === order.length, 'the order of a leaf has each cell once');
-    for (const cell of order.subarray(0, this.#states[(leaf << STATE_BITS) + COUNT])) {
-      const known = this.locator.cellOf(entries.refs[start + cell]!) === (leaf << LEAF_BITS) + cell;
-      assert(known, 'the locator has the cell of every entry');
-    }
+  /** The number of leaves that are allocated and not free. */
+  get leavesInUse(): number {
+    return this.#used - this.#free.length;
   }
 
   #copyFirstEntry(leaf: number): void {

@@ -170,31 +170,6 @@ export class OrderedTree implements EntryOrder, TieBreaker {
     return this.#leaves.distance(from, to);
   }
 
-  /** Every entry in order, with the version at which it was added, for checks. */
-  *entries(): Generator<readonly [ref: number, added: number]> {
-    this.#insertFor([]);
-    const position: EntryPosition = { leaf: 0, at: 0 };
-    for (this.#leaves.skipLeafEnd(position); !this.isAtEnd(position); this.next(position))
-      yield [this.refAt(position), this.addedAt(position)];
-  }
-
-  check(): void {
-    let before = -1;
-    for (const [ref] of this.entries()) {
-      assert(before < 0 || this.compareRefs(before, ref) < 0, 'the entries of a tree are in order');
-      before = ref;
-    }
-    this.#leaves.check();
-    for (let leaf = 0; leaf < this.#leaves.length; leaf++) {
-      const entries = this.#leaves.entriesOf(leaf);
-      for (let at = 0; at < this.#leaves.countOf(leaf); at++) {
-        const cell = this.#leaves.cellAt(leaf, at);
-        this.#setTargetEntry(entries.refs[cell]!);
-        assert(this.#compare(entries, cell) === 0, 'every entry has the prefix of its key');
-      }
-    }
-  }
-
   // The search target, whose key prefix is in `target`. Fields, not an object per search: every write searches.
   /** The key, or the beginning of one; undefined for an entry, whose key is read when needed. */
   #targetKey: Key | undefined;

@@ -1,4 +1,3 @@
-import { assert } from '../../../platform/assert.js';
 import { LEAF_SIZE, LEAF_BITS, type LeafStorage } from './leaf-storage.js';
 import { ENTRY_BITS, grown } from './entry-array.js';
 
@@ -83,19 +82,6 @@ export class SearchHints {
     for (let i = start; i < start + count; i++) {
       const cell = order[i]! & (LEAF_SIZE - 1);
       order[i] = (this.hintOf(leaf, numbers, (start + cell) << ENTRY_BITS) << LEAF_BITS) | cell;
-    }
-  }
-
-  check(leaf: number, storage: LeafStorage, count: number): void {
-    const { numbers } = storage.chunkOf(leaf);
-    const start = storage.startOf(leaf);
-    let before = 0;
-    for (const packed of storage.orderOf(leaf).subarray(start, start + count)) {
-      const hint = packed >> LEAF_BITS;
-      const expected = this.hintOf(leaf, numbers, (start + (packed & (LEAF_SIZE - 1))) << ENTRY_BITS);
-      assert(hint === expected, 'every entry has the hint of its prefix');
-      assert(hint >= before, 'hints are in the order of the entries');
-      before = hint;
     }
   }
 

@@ -9,7 +9,7 @@ import { expect, it } from 'vitest';
 
 import type { Row } from '../../../../src/codecs/definitions/index-definition.js';
 import type { Key } from '../../../../src/codecs/keys/key.js';
-import { checkAgainstRows } from '../../../../src/projections/indexes/consistency-check.js';
+import { checkAgainstRows } from '../../../../src/features/consistency/check-against-rows.js';
 import type { TableIndex } from '../../../../src/projections/indexes/table-index.js';
 
 interface Entry {

@@ -36,9 +36,11 @@ it('search hints have the order of the prefixes, also for prefixes that are not 
       }
       const hints = new SearchHints(1);
       hints.rebuild(0, leaves, entries.length);
-      hints.check(0, leaves, entries.length);
 
       const order = leaves.orderOf(0);
+      const stored = Array.from(order.subarray(0, entries.length), (word) => word >> LEAF_BITS);
+      expect(stored).toEqual(sorted.map((one) => hints.hintOf(0, Float64Array.from(one), 0)));
+      expect(stored).toEqual(stored.toSorted((a, b) => a - b));
       for (const other of [...others, ...entries]) {
         const hint = hints.hintOf(0, Float64Array.from(other), 0);
         for (const word of order.subarray(0, entries.length)) {

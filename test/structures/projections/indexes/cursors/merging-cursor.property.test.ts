@@ -1,4 +1,5 @@
 import { compareKeys, type Key } from '../../../../../src/codecs/keys/key.js';
+import { checkPartition } from '../../../../../src/features/consistency/check-history.js';
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { VersionedTreeCursor } from '../../../../../src/projections/indexes/cursors/versioned-tree-cursor.js';
 import { seekTarget, HistoryPartition } from '../../../../../src/projections/indexes/history/history-partition.js';
@@ -77,7 +78,7 @@ class MergingCursorTest implements ModelTest {
 
   check(): void {
     for (const { partition, entries } of this.#partitions) {
-      partition.check();
+      checkPartition(partition);
       assertSame(partition.size, entries.length, 'size');
     }
   }

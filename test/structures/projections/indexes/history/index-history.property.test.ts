@@ -1,4 +1,5 @@
 import type { Key } from '../../../../../src/codecs/keys/key.js';
+import { checkHistory, partitionEntries } from '../../../../../src/features/consistency/check-history.js';
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { IndexHistory } from '../../../../../src/projections/indexes/history/index-history.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
@@ -58,7 +59,7 @@ class IndexHistoryTest implements ModelTest {
   check(): void {
     this.#compare(this.#floor);
     this.#compare(this.#now - 1);
-    this.#history.check();
+    checkHistory(this.#history);
     const { size } = this.#history;
     if (size < this.#model.length) throw new Error(`${size} entries are kept, but ${this.#model.length} are visible`);
   }
@@ -127,7 +128,7 @@ class IndexHistoryTest implements ModelTest {
     const seen: string[] = [];
     for (const partition of this.#history.partitionsAt(version)) {
       let longest = 0;
-      for (const { key, slot, added, removed } of partition.entries()) {
+      for (const { key, slot, added, removed } of partitionEntries(partition)) {
         longest = Math.max(longest, removed - added);
         if (added <= version && removed > version) seen.push(textOf(slot, added, removed, key));
       }

@@ -1,3 +1,4 @@
+import { checkQueue, queueEntries } from '../../../../../src/features/consistency/check-history.js';
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { RemovalQueue } from '../../../../../src/projections/indexes/history/removal-queue.js';
 import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../../support/model-test.js';
@@ -54,10 +55,10 @@ class RemovalQueueTest implements ModelTest {
   }
 
   check(): void {
-    this.#queue.check();
+    checkQueue(this.#queue);
     const visible = this.#model.filter(({ added, removed }) => added < removed);
     assertSame(this.#queue.visible, visible.length, 'visible');
-    const entries = [...this.#queue.entries()];
+    const entries = [...queueEntries(this.#queue)];
     assertSameList(entries.map(textOf), visible.map(textOf), 'entries');
     assertSameList(
       entries.map(({ source }) => source),

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 
+import { checkTree } from '../../../../../src/features/consistency/check-tree.js';
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
 import { OrderedTree } from '../../../../../src/projections/indexes/tree/ordered-tree.js';
@@ -21,6 +22,6 @@ it('a tree is complete after more inserts than it can hold as pending', () => {
   }
   const taken = new EntryArray(1);
   for (let ref = 0; ref < count; ref += 999) tree.remove(ref, taken);
-  tree.check();
+  checkTree(tree);
   expect(tree.size).toBe(count - Math.ceil(count / 999));
 });

@@ -1,4 +1,5 @@
 import { compareKeys, type Key } from '../../../../../src/codecs/keys/key.js';
+import { checkTree, treeEntries } from '../../../../../src/features/consistency/check-tree.js';
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
 import type { RangeBound } from '../../../../../src/codecs/keys/key-range.js';
@@ -103,11 +104,11 @@ class OrderedTreeTest implements ModelTest {
 
   #checkAll(): void {
     assertSameList(
-      [...this.#tree.entries()].map(([ref]) => ref),
+      [...treeEntries(this.#tree)].map(([ref]) => ref),
       this.#refs(0, this.#model.length),
       'refs',
     );
-    this.#tree.check();
+    checkTree(this.#tree);
   }
 
   #startPhase(): void {
@@ -180,7 +181,7 @@ class OrderedTreeTest implements ModelTest {
   #indexInHole(): number {
     const { length } = this.#model;
     if (this.#holeLeft-- <= 0) {
-      this.#tree.check();
+      checkTree(this.#tree);
       this.#hole = this.#random.below(length) + 1;
       this.#holeLeft = 50 + this.#random.below(300);
     }

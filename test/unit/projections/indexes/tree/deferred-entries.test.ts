@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
+import { checkTree, treeEntries } from '../../../../../src/features/consistency/check-tree.js';
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
 import { OrderedTree } from '../../../../../src/projections/indexes/tree/ordered-tree.js';
@@ -43,8 +44,8 @@ class Entries {
     const numbers = this.#numbers;
     const expected = [...this.#versions].sort(([a], [b]) => numbers[a]! - numbers[b]! || a - b);
     expect(this.tree.size).toBe(expected.length);
-    expect(Array.from(this.tree.entries(), String)).toEqual(expected.map(String));
-    this.tree.check();
+    expect(Array.from(treeEntries(this.tree), String)).toEqual(expected.map(String));
+    checkTree(this.tree);
   }
 }
 
@@ -127,9 +128,9 @@ describe('a search for a part of the index entries of a large transaction', () =
         const part = random.below(10);
         expect(parts.find(part)).toEqual(parts.expected(part));
       }
-      if (random.bool(0.2)) parts.tree.check();
+      if (random.bool(0.2)) checkTree(parts.tree);
     }
-    parts.tree.check();
+    checkTree(parts.tree);
   });
 
   it('looks at the other entries only a few times before it sorts all', () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
+import { checkTree, treeEntries } from '../../../../../src/features/consistency/check-tree.js';
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
 import { OrderedTree } from '../../../../../src/projections/indexes/tree/ordered-tree.js';
@@ -31,8 +32,8 @@ class Entries {
   check(): void {
     const numbers = this.#numbers;
     const expected = Array.from(numbers.keys()).sort((a, b) => numbers[a]! - numbers[b]! || a - b);
-    expect(Array.from(this.tree.entries(), ([ref]) => ref)).toEqual(expected);
-    this.tree.check();
+    expect(Array.from(treeEntries(this.tree), ([ref]) => ref)).toEqual(expected);
+    checkTree(this.tree);
   }
 
   #keyOf(ref: number): readonly [string, number] {

@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, vi } from 'vitest';
 
+import { checkTree, treeEntries } from '../../../../../src/features/consistency/check-tree.js';
 import { createStore, table } from '../../../../../src/index.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
 import { OrderedTree } from '../../../../../src/projections/indexes/tree/ordered-tree.js';
@@ -106,13 +107,13 @@ describe('a run of entries', () => {
       encodePrefix: (ref, skip, into) => encodePrefix(keys[ref]!, false, 0, into, skip),
     });
     for (let ref = 0; ref < 10_000; ref++) tree.insert(ref, 1);
-    expect(Array.from(tree.entries())).toHaveLength(10_000);
+    expect(Array.from(treeEntries(tree))).toHaveLength(10_000);
     read = 0;
     for (let ref = 10_000; ref < 10_100; ref++) tree.insert(ref, 2);
     tree.flush(1);
     // The leaves are sorted when they are read.
-    expect(Array.from(tree.entries())).toHaveLength(10_100);
+    expect(Array.from(treeEntries(tree))).toHaveLength(10_100);
     expect(read / 100).toBeLessThan(50);
-    tree.check();
+    checkTree(tree);
   });
 });

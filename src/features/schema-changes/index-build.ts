@@ -2,12 +2,11 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { IndexDefinition, Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { prefixInterval } from '../../codecs/keys/key-range.js';
-import type { ChunkedArray } from './chunked-array.js';
-import { checkAgainstRows, type VersionsOf } from './consistency-check.js';
-import type { AnyIndexHistory } from './history/index-history.js';
-import type { EntryPosition } from './tree/leaf-storage.js';
-import type { OrderedTree } from './tree/ordered-tree.js';
-import type { MaintainedIndex, TableIndex, UniqueConflict } from './table-index.js';
+import type { ChunkedArray } from '../../projections/indexes/chunked-array.js';
+import type { AnyIndexHistory } from '../../projections/indexes/history/index-history.js';
+import type { EntryPosition } from '../../projections/indexes/tree/leaf-storage.js';
+import type { OrderedTree } from '../../projections/indexes/tree/ordered-tree.js';
+import type { TableIndex, UnfinishedIndex, UniqueConflict } from '../../projections/indexes/table-index.js';
 
 export interface IndexedTable {
   readonly name: string;
@@ -31,7 +30,7 @@ const LISTED_MAX = 8;
  *
  * Nobody can read the index before it is published, so it writes no history.
  */
-export class IndexBuild implements MaintainedIndex {
+export class IndexBuild implements UnfinishedIndex {
   readonly plan: IndexDefinition;
   readonly tree: OrderedTree;
   readonly history: AnyIndexHistory;
@@ -77,7 +76,6 @@ export class IndexBuild implements MaintainedIndex {
     return true;
   }
 
-  /** The number of slots that are indexed, and of all slots. */
   get progress(): { readonly done: number; readonly of: number } {
     return { done: this.#nextSlot, of: this.#table.rows.length };
   }
@@ -124,14 +122,12 @@ export class IndexBuild implements MaintainedIndex {
     this.index.endTransaction();
   }
 
-  check(): void {
-    if (this.#conflicting.size === 0) this.index.check();
-    const { rows } = this.#table;
-    const versionsOf: VersionsOf = (slot) =>
-      slot < this.#nextSlot && !this.#invalid.has(slot) ? [[0, rows.at(slot)]] : [];
-    // The versions of the entries are not those of the rows, so only the current state is compared.
-    checkAgainstRows([{ index: this.index, since: Number.MAX_SAFE_INTEGER }], rows.length, versionsOf);
+  get hasConflicts(): boolean {
+    return this.#conflicting.size > 0;
   }
+
+  readonly indexedRowAt = (slot: number): Row | undefined =>
+    slot < this.#nextSlot && !this.#invalid.has(slot) ? this.#table.rows.at(slot) : undefined;
 
   #isValid(row: Row): boolean {
     if (this.#lastInvalidRow === row) return false;

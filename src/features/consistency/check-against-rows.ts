@@ -1,8 +1,10 @@
 import { assert } from '../../platform/assert.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
-import { hashKey } from './key-hash.js';
-import type { TableIndex } from './table-index.js';
+import { hashKey } from '../../projections/indexes/key-hash.js';
+import type { TableIndex } from '../../projections/indexes/table-index.js';
+import { historyEntries } from './check-history.js';
+import { treeEntries } from './check-tree.js';
 
 /** The versions of a row, oldest first, each with the version at which it was written. */
 type VersionList = readonly (readonly [version: number, row: Row | undefined])[];
@@ -50,8 +52,8 @@ export function checkAgainstRows(indexes: readonly CheckedIndex[], slots: number
 }
 
 function addActual(index: TableIndex, to: EntryReceiver): void {
-  for (const [ref, added] of index.tree.entries()) to.add(index.slotOf(ref), index.fullKey(ref), added, Infinity, 1);
-  for (const { slot, key, added, removed } of index.history.entries()) to.add(slot, key, added, removed, 1);
+  for (const [ref, added] of treeEntries(index.tree)) to.add(index.slotOf(ref), index.fullKey(ref), added, Infinity, 1);
+  for (const { slot, key, added, removed } of historyEntries(index.history)) to.add(slot, key, added, removed, 1);
 }
 
 /** Adds the entries that follow from the versions of a row. */

@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
+import { checkEngine } from '../../../../src/features/consistency/check-engine.js';
 import { createStore, table } from '../../../../src/index.js';
 import type { Row } from '../../../../src/codecs/definitions/index-definition.js';
 import { ExpressionIndex } from '../../../../src/projections/indexes/expression-index.js';
@@ -14,6 +15,7 @@ import { RowVersions } from '../../../../src/projections/tables/row-versions.js'
 import { RemovalQueue } from '../../../../src/projections/indexes/history/removal-queue.js';
 import type { TableIndex } from '../../../../src/projections/indexes/table-index.js';
 import { TableState } from '../../../../src/projections/tables/table-state.js';
+import { used as usedEngines } from '../../../support/used-engines.js';
 
 const Item = t.strict({ id: t.string, n: t.number, tags: t.array(t.string) });
 const items = table(Item, {
@@ -148,10 +150,10 @@ let broken: Engine | undefined;
 
 afterEach(() => {
   // test/support/check-stores.ts checks all stores after each test, and would fail for this one.
-  if (broken !== undefined) Object.defineProperty(broken, 'check', { value: () => undefined });
+  if (broken !== undefined) usedEngines.delete(broken);
 });
 
-describe('Engine.check', () => {
+describe('checkEngine', () => {
   it('finds no fault after correct writes', () => {
     const used = createUsedStore();
     write(used);
@@ -164,6 +166,6 @@ describe('Engine.check', () => {
     const used = createUsedStore();
     broken = used.engine;
     fault(used);
-    expect(() => used.engine.check()).toThrow(expect.objectContaining({ code: 'Defect' }) as Error);
+    expect(() => checkEngine(used.engine)).toThrow(expect.objectContaining({ code: 'Defect' }) as Error);
   });
 });
