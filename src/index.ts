@@ -77,7 +77,7 @@ export type { Holder, PinStats } from './projections/history/pins.js';
 export { effects } from './features/effects/effect.js';
 export type { EffectContext, EffectOptions, EffectRetry, Effects } from './features/effects/effect-types.js';
 export type { HistoryOptions } from './projections/history/retention.js';
-export type { Equality, Stamped } from './projections/queries/live/live-queries.js';
+export type { Equality, Stamped } from './projections/queries/live/maintainer.js';
 export type {
   Page,
   PageRange,

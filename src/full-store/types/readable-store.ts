@@ -14,7 +14,7 @@ import type { Position } from '../../log/position.js';
 import type { Abort } from '../../platform/abort.js';
 import type { Holder } from '../../projections/history/pins.js';
 import type { Snapshot } from '../../features/snapshots/snapshot.js';
-import type { Equality, Stamped } from '../../projections/queries/live/live-queries.js';
+import type { Equality, Stamped } from '../../projections/queries/live/maintainer.js';
 import type { Parked } from '../../features/projections/build/parked-batches.js';
 import type { StoreStats } from '../../features/statistics/stats.js';
 import type { View } from '../../projections/queries/view-types.js';

@@ -116,6 +116,14 @@ export class ViewFactory implements Listener {
     return this.#tracked(this.#viewOn(state, reads));
   }
 
+  /** A view that needs no closing, for reads that end before history is removed. Undefined if it is not in memory. */
+  unpinnedAt(offset: number): ViewFacade | undefined {
+    const { engine, retention } = this.#parts;
+    if (offset < retention.oldestInMemory) return undefined;
+    const version = retention.versions.at(offset);
+    return this.#facadeOf(this.#viewOn({ version, offset, tables: engine.tables, release: keepPinned }));
+  }
+
   #tracked(view: PinnedView): TrackedView {
     return { view, facade: this.#facadeOf(view) };
   }

@@ -12,6 +12,7 @@ import type { SafeSink } from '../../../log/streams/safe-sink.js';
 import { ignoreRejection, isThenable, refusePromise } from '../../../platform/promises.js';
 import type { Subscribers } from '../../../log/streams/subscribers.js';
 import { LastResult, type ResultSource } from './last-result.js';
+import { MAINTAINER, type Equality, type Maintainer, type MaintainerClass, type Stamped } from './maintainer.js';
 import { ProtectedIterator, ProtectedScan } from '../protected-table.js';
 import { ReadRanges, type ReadRange } from './read-ranges.js';
 import { ReadSet, type Read } from '../read-set.js';
@@ -20,16 +21,7 @@ import { Scan, UntypedTableReader } from '../table-reader.js';
 import type { TableIndex } from '../../indexes/table-index.js';
 import { ViewFacade, type PinnedState, type PinnedView } from '../view.js';
 
-type Query = (view: never) => unknown;
-
-/** The result of a live query, and the offset at which it was computed. */
-export interface Stamped<A> {
-  readonly offset: number;
-  readonly value: A;
-}
-
-/** Compares two results of a live query: equal results are emitted once. Structural by default. */
-export type Equality<A> = (a: A, b: A) => boolean;
+type Query = ((view: never) => unknown) & { readonly [MAINTAINER]?: MaintainerClass };
 
 /** A view that records what is read. */
 export interface TrackedView {
@@ -44,6 +36,7 @@ export type OpenTracked = (reads: ReadSet) => TrackedView;
 export interface LiveViews {
   pinNewest(label: string): PinnedState;
   openTracked(reads: ReadSet, pinned?: PinnedState): TrackedView;
+  unpinnedAt(offset: number): ViewFacade | undefined;
 }
 
 export interface LiveParts {
@@ -52,6 +45,7 @@ export interface LiveParts {
   readonly views: LiveViews;
   readonly subscribers: Subscribers;
   readonly onError: OnError;
+  readonly development: boolean;
 }
 
 export interface LiveOptions {
@@ -62,11 +56,15 @@ export interface LiveOptions {
 /**
  * The live queries of a store. A query is run again only if a batch changes an index range that it read. Each index has
  * an interval tree of the ranges read, so the cost of a write grows only logarithmically with unaffected queries.
+ * Queries that name a `Maintainer` are left to it.
  */
 export class LiveQueries implements Listener {
   readonly #parts: LiveParts;
   readonly #ranges = new ReadRanges<LiveQuery>();
   readonly #queries = new Set<LiveQuery>();
+  readonly #maintainers = new Map<MaintainerClass, Maintainer>();
+  /** The subscribers of maintained queries. */
+  readonly #maintained = new Set<SafeSink<Stamped<unknown>>>();
   /** The number of subscriptions so far. Queries are run in the order in which they were subscribed to. */
   #subscribed = 0;
   /** How often queries have run. */
@@ -79,7 +77,7 @@ export class LiveQueries implements Listener {
   }
 
   get size(): number {
-    return this.#queries.size;
+    return this.#queries.size + this.#maintained.size;
   }
 
   /** Call before opening a view. @throws `UntrackedRead` in a live query, whose reads would not be recorded */
@@ -92,6 +90,8 @@ export class LiveQueries implements Listener {
   observe(query: Query, { equal = equalPlain, label = 'live()' }: LiveOptions): Observable<Stamped<unknown>> {
     const { feed, subscribers, onError } = this.#parts;
     return new GuardedObservable<Stamped<unknown>>(onError, (sink) => {
+      const Class = query[MAINTAINER];
+      if (Class !== undefined) return this.#maintain(this.#maintainerOf(Class), query, sink, { equal, label });
       const live = new LiveQuery(query, equal, sink, this.#subscribed++);
       this.#queries.add(live);
       const removeSubscriber = subscribers.add('live', label, () => Math.max(live.ranAt, feed.delivered));
@@ -103,6 +103,36 @@ export class LiveQueries implements Listener {
         this.#unwatch(live);
       };
     });
+  }
+
+  #maintain(
+    maintainer: Maintainer,
+    query: Query,
+    sink: SafeSink<Stamped<unknown>>,
+    { equal, label }: Required<LiveOptions>,
+  ): () => void {
+    const { feed, log, subscribers } = this.#parts;
+    const { head } = log;
+    return feed.after(() => {
+      const stop = maintainer.subscribe(query, sink, equal);
+      const removeSubscriber = subscribers.add('live', label, () => Math.max(Math.min(head, log.head), feed.delivered));
+      this.#maintained.add(sink);
+      if (feed.closed) sink.complete();
+      return () => {
+        removeSubscriber();
+        this.#maintained.delete(sink);
+        stop();
+      };
+    });
+  }
+
+  #maintainerOf(Class: MaintainerClass): Maintainer {
+    const { log, views, development } = this.#parts;
+    const maintainer =
+      this.#maintainers.get(Class) ??
+      new Class({ log, development, viewAt: (offset) => views.unpinnedAt(offset), countRun: () => this.runs++ });
+    this.#maintainers.set(Class, maintainer);
+    return maintainer;
   }
 
   /** Reruns the queries that read a dropped index. Those that still use it end with an error. */
@@ -117,6 +147,7 @@ export class LiveQueries implements Listener {
   }
 
   deliver(batch: AnyBatch): void {
+    for (const maintainer of this.#maintainers.values()) maintainer.deliver(batch);
     if (this.#queries.size === 0) return;
     const found = this.#affectedBy(batch);
     if (found === undefined) return;
@@ -133,11 +164,13 @@ export class LiveQueries implements Listener {
     // The indexes have been replaced.
     this.#ranges.clear();
     for (const live of this.#queries) live.ranges = [];
+    for (const maintainer of this.#maintainers.values()) maintainer.reset();
     for (const live of [...this.#queries]) if (this.#queries.has(live)) this.#run(live);
   }
 
   end(): void {
     for (const live of [...this.#queries]) live.sink.complete();
+    for (const sink of [...this.#maintained]) sink.complete();
   }
 
   /** The queries that read a range which a batch changes; undefined if there are none. */

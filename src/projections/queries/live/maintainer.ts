@@ -1,0 +1,42 @@
+import type { Listener } from '../../../log/memory/feed.js';
+import type { SafeSink } from '../../../log/streams/safe-sink.js';
+import type { ViewFacade } from '../view.js';
+
+/** A query that has a `MaintainerClass` under this key is not run again: that class keeps its result up to date. */
+export const MAINTAINER = Symbol.for('memoir.maintainer');
+
+/** The result of a live query, and the offset at which it was computed. */
+export interface Stamped<A> {
+  readonly offset: number;
+  readonly value: A;
+}
+
+/** Compares two results of a live query: equal results are emitted once. Structural by default. */
+export type Equality<A> = (a: A, b: A) => boolean;
+
+/** A store creates one instance for all queries that name the class. */
+export type MaintainerClass = new (host: MaintainerHost) => Maintainer;
+
+/** Keeps live queries up to date. It gets each batch and each reset before any subscriber of the store does. */
+export interface Maintainer extends Omit<Listener, 'end'> {
+  /**
+   * Emits the present result, and later ones until the returned function is called. The store completes the sink when
+   * it closes. Batches that the subscriber writes during this call are delivered after it.
+   */
+  subscribe(query: object, sink: SafeSink<Stamped<unknown>>, equal: Equality<never>): () => void;
+}
+
+/** What a store provides to a maintainer. */
+export interface MaintainerHost {
+  /** The head can be ahead of the batch that is being delivered. */
+  readonly log: { readonly head: number };
+  /** True if results must be protected from changes by subscribers. */
+  readonly development: boolean;
+  /**
+   * A view that pins nothing, so it is valid only until a subscriber is called. Undefined if the state is not in memory
+   * or has erased values; that of the head always is available.
+   */
+  viewAt(offset: number): ViewFacade | undefined;
+  /** Counts a run or an update of a query, for `stats`. */
+  countRun(): void;
+}
