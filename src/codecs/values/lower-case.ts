@@ -1,14 +1,18 @@
 import { LOWER_CASE_RANGES } from './lower-case-table.js';
 
-/** The table expanded to code points, because searching its ranges is several times slower. */
-const LOWER: ReadonlyMap<number, string> = new Map(
-  LOWER_CASE_RANGES.flatMap(([first, last, step, delta]) =>
-    Array.from({ length: (last - first) / step + 1 }, (_, i) => {
-      const point = first + i * step;
-      return [point, String.fromCodePoint(point + delta)] as const;
-    }),
-  ),
-);
+let mappings: ReadonlyMap<number, string> | undefined;
+
+/** Expands the table to code points, because searching its ranges is several times slower. */
+function expandRanges(): ReadonlyMap<number, string> {
+  const lower = new Map<number, string>();
+  let last = 0;
+  for (const [gap, span, step, delta] of LOWER_CASE_RANGES) {
+    const first = last + gap;
+    last = first + span;
+    for (let point = first; point <= last; point += step) lower.set(point, String.fromCodePoint(point + delta));
+  }
+  return lower;
+}
 
 /**
  * Lower-cases text by a fixed table, so that replicas agree although their platforms have different Unicode versions.
@@ -24,12 +28,13 @@ export function lowerCase(text: string): string {
   // For ASCII, all platforms agree, and their own function is faster.
   if (ascii === text.length) return text.toLowerCase();
 
+  mappings ??= expandRanges();
   let result = text.slice(0, ascii).toLowerCase();
   let kept = ascii;
   for (let i = ascii; i < text.length; i++) {
     const point = text.codePointAt(i)!;
     const size = point > 0xffff ? 2 : 1;
-    const lower = LOWER.get(point);
+    const lower = mappings.get(point);
     if (lower !== undefined) {
       result += text.slice(kept, i) + lower;
       kept = i + size;
