@@ -124,7 +124,7 @@ export class RemovalQueue<S> {
   }
 
   /** Oldest first. */
-  get chunks(): readonly Chunk<S>[] {
+  get chunks(): readonly RemovalChunk<S>[] {
     return this.#chunks;
   }
 
