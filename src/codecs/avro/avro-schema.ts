@@ -21,7 +21,12 @@ export interface SomeShape {
 }
 
 const SCALARS: Readonly<Record<ScalarShape['kind'], AvroSchema>> = {
-  ...{ null: 'null', boolean: 'boolean', string: 'string', bytes: 'bytes', number: 'double', int: 'long' },
+  null: 'null',
+  boolean: 'boolean',
+  string: 'string',
+  bytes: 'bytes',
+  number: 'double',
+  int: 'long',
   bigint: { type: 'long', memoir: 'bigint' },
   date: { type: 'long', logicalType: 'timestamp-millis' },
   plain: { type: 'string', memoir: 'plain' },

@@ -34,7 +34,8 @@ export function toMemoirError(error: unknown, subject: string, fields: { readonl
   const path = error.path.length > 12 ? [...error.path.slice(0, 8), '…'].join('.') : error.path.join('.');
   const { cause } = error;
   return new MemoirError(error.code, `${subject}: ${path === '' ? 'it' : path} ${error.message}`, {
-    ...{ ...fields, path },
+    ...fields,
+    path,
     ...(cause !== undefined && { cause }),
   });
 }

@@ -46,7 +46,8 @@ class CodecBuilder {
         return this.#codec('a list', shape, { _tag: 'ArrayType', type: this.build(shape.item) });
       case 'map':
         return this.#codec('a map', shape, {
-          ...{ _tag: 'DictionaryType', domain: t.string },
+          _tag: 'DictionaryType',
+          domain: t.string,
           codomain: this.build(shape.item),
         });
       case 'record':

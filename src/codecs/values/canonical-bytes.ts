@@ -33,8 +33,17 @@ export function writeCanonical(value: unknown, to: ByteWriter): void {
 
 /** The tag bytes of the canonical encoding. */
 export const TAG = {
-  ...{ null: 0, false: 1, true: 2, number: 3, nan: 4 },
-  ...{ bigint: 5, string: 6, date: 7, bytes: 8, list: 9, object: 10 },
+  null: 0,
+  false: 1,
+  true: 2,
+  number: 3,
+  nan: 4,
+  bigint: 5,
+  string: 6,
+  date: 7,
+  bytes: 8,
+  list: 9,
+  object: 10,
 } as const;
 
 function writeObject(value: object, to: ByteWriter): void {

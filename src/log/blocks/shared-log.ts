@@ -101,7 +101,11 @@ export function sharedLog(connect: () => Promise<BlockStore>, options: SharedLog
   const join = async (onError = platform.onError): Promise<BlockLog> =>
     refreshed(new BlockLog(await connectWith(onError), { process: platform.lineage(), address, onError }));
   return {
-    ...{ writers, takeoverMs, timeoutMs, codec, join },
+    writers,
+    takeoverMs,
+    timeoutMs,
+    codec,
+    join,
     ...(keep !== undefined && { keep: copyGraph(keep) }),
     ...(snapshotEvery !== undefined && { snapshotEvery: copyGraph(snapshotEvery) }),
     async open() {

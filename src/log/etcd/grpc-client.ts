@@ -93,7 +93,10 @@ export class GrpcClient {
     // Signals do not tell new listeners.
     if (signal.aborted) throw new NotConnected('the call was canceled');
     const stream = this.#connect(url).request({
-      ...{ ':method': 'POST', ':path': `/${path}`, 'content-type': 'application/grpc', te: 'trailers' },
+      ':method': 'POST',
+      ':path': `/${path}`,
+      'content-type': 'application/grpc',
+      te: 'trailers',
       ...headers,
     });
     const stopListening = onAbort(signal, () => stream.close(constants.NGHTTP2_CANCEL));

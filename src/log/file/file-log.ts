@@ -160,7 +160,14 @@ function settingsOf(options: FileLogOptions, codecs: readonly ByteCodec[]): File
   for (const [name, flag] of Object.entries<unknown>({ isCopy, takeOver, blockingWrites }))
     if (flag !== undefined && typeof flag !== 'boolean') throw invalid(name, flag, 'must be true or false');
   return {
-    ...{ dir, policy, everyMs: Number(everyMs), blockingWrites, segmentBytes, codecs, isCopy, takeOver },
+    dir,
+    policy,
+    everyMs: Number(everyMs),
+    blockingWrites,
+    segmentBytes,
+    codecs,
+    isCopy,
+    takeOver,
     host: hostWith(host, options.onRead),
   };
 }

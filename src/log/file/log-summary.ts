@@ -163,7 +163,8 @@ async function readWriter(host: Host, dir: string): Promise<LogWriter | undefine
   const isRunning = await isOwnerAlive(host, record, identity);
   const { pid, host: machine, thread, beat } = record;
   return {
-    ...{ pid, host: machine },
+    pid,
+    host: machine,
     ...(thread !== undefined && { thread }),
     ...(beat !== undefined && { beat }),
     ...(isRunning !== undefined && { isRunning }),

@@ -66,7 +66,9 @@ export function duplicateKeyError(table: string, key: unknown, offset?: number):
   const where = offset === undefined ? 'the snapshot' : `batch ${offset}`;
   const reason = `table ${table}: \`migrate\` gives two rows of ${where} the key ${show(key)}`;
   return new MemoirError('SchemaIncompatible', `${reason}; keys must be unique`, {
-    ...{ table, key: tupleOf(key), reasons: [reason] },
+    table,
+    key: tupleOf(key),
+    reasons: [reason],
     ...(offset !== undefined && { offset }),
   });
 }

@@ -82,7 +82,8 @@ function inOriginal(error: unknown, copy: string, from: string): unknown {
   // The path of the copy may have become an absolute one.
   const folder = file.slice(0, file.lastIndexOf('/'));
   return new MemoirError(code, message.replaceAll(folder, from), {
-    ...{ cause, file: file.replace(folder, from) },
+    cause,
+    file: file.replace(folder, from),
     ...(byte !== undefined && { byte }),
     ...(offset !== undefined && { offset }),
   });

@@ -16,7 +16,9 @@ export function nodeHost(): Host {
   const boot = textOf('/proc/sys/kernel/random/boot_id')?.trim();
   const pidNamespace = quietly(() => readlinkSync('/proc/self/ns/pid'));
   const me: Owner = {
-    ...{ pid: process.pid, host: hostname(), thread: threadId },
+    pid: process.pid,
+    host: hostname(),
+    thread: threadId,
     ...(boot !== undefined && { boot }),
     ...(start !== undefined && { start }),
     ...(pidNamespace !== undefined && { pidNamespace }),
