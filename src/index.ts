@@ -122,8 +122,7 @@ export { readSnapshot } from './features/snapshots/read-snapshot.js';
 export { undoStacks, type UndoStacks } from './features/undo/undo-stacks.js';
 export { checkCompatibility, describeSchema, type SchemaSource } from './features/schema-changes/compatibility.js';
 export { createStore } from './full-store/create-store.js';
-export type { AnyStore, DurableStore, Store, ViewOf } from './full-store/types/writable-store.js';
-export type { SyncStore } from './full-store/types/sync-store.js';
+export type { AnyStore, DurableStore, Store, SyncStore } from './full-store/types/writable-store.js';
 export type { SharedStore, WriterInfo } from './full-store/types/shared-store.js';
 export type { OpenOptions, RestoreOptions, Sampling, StoreOptions, SyncOptions } from './full-store/types/options.js';
 export type {
@@ -147,18 +146,11 @@ export type {
   WritableEventStream,
 } from './txn/transaction-types.js';
 export type { Parked } from './features/projections/build/parked-batches.js';
-export type {
-  ProjectedStore,
-  HistoryRange,
-  ProjectOptions,
-  ReadOptions,
-  ReadableStore,
-  RowChange,
-} from './full-store/types/readable-store.js';
+export type { ProjectedStore, ProjectOptions, ReadableStore } from './full-store/types/readable-store.js';
 export type { Rebuilding, RebuildOptions, Rebuilt } from './features/projections/rebuild-types.js';
 export type { Delivery, StoreEffects } from './features/effects/control-types.js';
 export type { EffectStats } from './features/effects/outbox-reader.js';
-export type { FirstState, Step, StepsRange } from './features/past-states/steps-types.js';
+export type { FirstState, ReadOptions, Step, StepsRange } from './features/past-states/past-types.js';
 export type { UndoOptions, Undone } from './features/undo/undo-types.js';
 export type { PersonalFields } from './features/erasure/personal-fields.js';
 export type { EraseOptions, ErasedRow, ErasureDoubt, ErasureReceipt } from './features/erasure/erasure-types.js';
@@ -172,15 +164,10 @@ export type {
   WithTable,
   WithoutIndex,
 } from './features/schema-changes/schema-change-types.js';
-export type {
-  Coalesced,
-  Consumed,
-  ConsumeOptions,
-  FollowOptions,
-  StreamOptions,
-  WithMarkers,
-} from './store/stream-options.js';
+export type { FollowOptions, StreamOptions, WithMarkers } from './store/stream-options.js';
 export { upgrade } from './features/upgrades/upgrade.js';
 export type { Upgrade, UpgradeOptions, UpgradePortions } from './features/upgrades/upgrade.js';
 export type { Limits } from './txn/writes/write-context.js';
 export type { Strict } from './store/store-options.js';
+export type { HistoryRange, RowChange, ViewOf } from './store/store-types.js';
+export type { Coalesced, Consumed, ConsumeOptions } from './features/consumers/consumer-types.js';

@@ -1,10 +1,13 @@
+import type { Events } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
 import type { NamedConsumers } from '../features/consumers/named-consumers.js';
-import { DurableStore, type DurableStoreParts } from './durable-store.js';
+import { LoggedStore, type LoggedStoreParts } from './logged-store.js';
 import { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import type { FullParts } from './full-parts.js';
 import { followStore } from './projected/follow-store.js';
 import type { OlderBatches } from '../features/projections/refolded-batches.js';
-import { ReadableStore } from './readable-store.js';
+import { StoreReader } from './store-reader.js';
+import type { DurableStore, Store, SyncStore } from './types/writable-store.js';
 import { WritableStore } from './writable-store.js';
 import type { DurableWriter } from './writers/durable-writer.js';
 import type { StoreWriter } from '../store/store-writer.js';
@@ -12,10 +15,15 @@ import { SyncWriter } from './writers/sync-writer.js';
 import type { MemoryWriter } from './writers/memory-writer.js';
 
 /** Makes a store that commits to memory. */
-export function memoryStore(parts: FullParts, writer: MemoryWriter): WritableStore {
+export function memoryStore<S extends Tables, E extends Events>(parts: FullParts, writer: MemoryWriter): Store<S, E> {
   parts.settings.constraints.enforceIn(parts.engine);
   const effects = startEffects(parts, writer);
-  return new WritableStore({ parts, writer, effects, project: (...given) => followStore(parts, writer, ...given) });
+  return new WritableStore<S, E, false>({
+    parts,
+    writer,
+    effects,
+    project: (...given) => followStore(parts, writer, ...given),
+  });
 }
 
 /** Makes a store that commits to a log outside the process. */
@@ -23,12 +31,14 @@ export function durableStore(
   parts: FullParts,
   writer: DurableWriter | SyncWriter,
   consumers: NamedConsumers | undefined,
-): DurableStore {
+): DurableStore<Tables, Events> | SyncStore<Tables, Events> {
   parts.settings.constraints.enforceIn(parts.engine);
   const effects = startEffects(parts, writer);
-  const project: DurableStoreParts['project'] = (...given) => followStore(parts, writer, ...given);
-  const isSync = writer instanceof SyncWriter;
-  return new DurableStore({ parts, writer, consumers, effects, project, isSync });
+  const project: LoggedStoreParts['project'] = (...given) => followStore(parts, writer, ...given);
+  const all = { parts, writer, consumers, effects, project };
+  return writer instanceof SyncWriter
+    ? new LoggedStore<Tables, Events, false>({ ...all, isSync: true })
+    : new LoggedStore<Tables, Events, true>(all);
 }
 
 /** @param isActive false if another process runs the effects for now */
@@ -43,10 +53,10 @@ export function startEffects(
 }
 
 /** Makes a store that only reads from these parts. Its batches come from elsewhere. */
-export function readOnlyStore(
+export function readOnlyStore<S extends Tables, E extends Events>(
   parts: FullParts,
   close: () => void | Promise<void>,
   older?: OlderBatches,
-): ReadableStore {
-  return new ReadableStore({ parts, close, project: (...given) => followStore(parts, older, ...given) });
+): StoreReader<S, E> {
+  return new StoreReader({ parts, close, project: (...given) => followStore(parts, older, ...given) });
 }

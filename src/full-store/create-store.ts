@@ -46,8 +46,7 @@ export function createStore<
     for (const _ of checkStoredReferences(parts.engine.tables, constraints.references, onError));
   }
   new ProjectionRebuilder(parts, writer).rebuildStaleNow();
-  const store = memoryStore(parts, writer);
+  const store = memoryStore<S & TablesOf<P>, E>(parts, writer);
   settings.machine?.attach(new MachineSetup(parts));
-  // `WritableStore` does not know the types of the tables; this cast adds them.
-  return store as unknown as Store<S & TablesOf<P>, E>;
+  return store;
 }

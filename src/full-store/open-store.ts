@@ -8,6 +8,7 @@ import type { SharedLogPlan } from '../log/blocks/shared-log.js';
 import type { LogPlan } from '../log/byte-log.js';
 import { limitOrDefault } from '../store/store-settings.js';
 import { retentionOf } from './archive/retention-limit.js';
+import type { ReadableStore } from './types/readable-store.js';
 import { DurableWriter } from './writers/durable-writer.js';
 import { SnapshotSchedule } from './writers/snapshot-schedule.js';
 import { SyncWriter } from './writers/sync-writer.js';
@@ -17,16 +18,13 @@ import { readOnlyStore, durableStore } from './compose-store.js';
 import type { Projection, TablesOf } from '../features/projections/definition/projection-types.js';
 import { ProjectionRebuilder } from '../features/projections/projection-rebuilder.js';
 import { followLog } from './replication/log-follower.js';
-import type { ReadableStore } from './readable-store.js';
-import type { WritableStore } from './writable-store.js';
 import { platform } from '../platform/platform.js';
 import { initializeLog } from './recovery/initialize-log.js';
 import { recoverStore } from './recovery/recover-store.js';
 import { CommitQueue, type CommitQueueParts } from '../txn/commit/commit-queue.js';
-import type { DurableStore } from './types/writable-store.js';
+import type { AnyStore, DurableStore, SyncStore } from './types/writable-store.js';
 import type { OpenOptions, SyncOptions } from './types/options.js';
 import type { SharedStore } from './types/shared-store.js';
-import type { SyncStore } from './types/sync-store.js';
 import { openSharedStore } from './sharing/open-shared-store.js';
 import { AppendedLog } from '../features/erasure/erasure-log.js';
 import type { FollowingOptions, FollowingStore } from './types/following-store.js';
@@ -157,7 +155,7 @@ export async function openStore(
   return options.readOnly === true ? await openToRead(options) : await openToWrite(options);
 }
 
-async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): Promise<WritableStore> {
+async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): Promise<AnyStore<Tables, Events>> {
   const { log: plan, pendingBytesMax, waitForLock, readOnly: _, sync = false, ...rest } = options;
   checkPlan(plan);
   if (typeof sync !== 'boolean') throw invalid('sync', `must be true or false, got ${show(sync)}`);
@@ -228,7 +226,7 @@ const WRITE_OPTIONS = [
   'clockJumpMax',
 ];
 
-async function openToRead(options: FollowingOptions<Tables>): Promise<ReadableStore> {
+async function openToRead(options: FollowingOptions<Tables>): Promise<ReadableStore<Tables, Events>> {
   const { log: plan, readOnly: _, ...rest } = options;
   checkPlan(plan);
   const ignored = WRITE_OPTIONS.find((name) => name in rest);

@@ -1,41 +1,52 @@
-import type { Table } from '../codecs/definitions/table-types.js';
+import type { Events } from '../codecs/definitions/event-types.js';
+import type { Table, Tables } from '../codecs/definitions/table-types.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
-import { offsetOf, type Position } from '../log/position.js';
+import type { AsyncBody } from '../features/async-transactions/async-types.js';
+import type { ErasureReceipt } from '../features/erasure/erasure-types.js';
+import type { Projection } from '../features/projections/definition/projection-types.js';
+import type { UndoMethod, Undone, UndoOptions } from '../features/undo/undo-types.js';
+import { undo } from '../features/undo/undo.js';
+import { type Position } from '../log/position.js';
 import { MemoirError } from '../platform/errors.js';
 import type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 import { AsyncTransactionRunner, type AnyAsyncBody } from '../features/async-transactions/async-transaction-runner.js';
+import type { Outcome, TransactMethods } from '../store/store-types.js';
+import { compact, dryRun, together } from '../store/writes.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';
-import {
-  ChosenBatch,
-  undoTransaction,
-  type AnyUndoOptions,
-  type ReadBatch,
-} from '../features/undo/undo-transaction.js';
 import type { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import { WRITTEN_BATCHES, type WrittenBatches } from '../features/undo/actor-stacks.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
 import { ProjectionRebuilder } from '../features/projections/projection-rebuilder.js';
 import { eraseRow } from '../features/erasure/erase-row.js';
 import { refusedError } from '../features/erasure/erasure-log.js';
+import type { Appended, Body, DryRun } from '../txn/transaction-types.js';
 import type { FullParts } from './full-parts.js';
-import { ReadableStore, type ReadableStoreParts } from './readable-store.js';
+import { StoreReader, type StoreReaderParts } from './store-reader.js';
 import { SchemaChanges, type AddIndexOptions } from '../features/schema-changes/schema-changes.js';
 import { insertStoredRows, storedRows } from '../features/schema-changes/stored-rows.js';
 import type { StoreEffects } from '../features/effects/control-types.js';
 import type { RestoreOptions } from './types/options.js';
-import type { RebuildOptions } from '../features/projections/rebuild-types.js';
+import type { RebuildOptions, Rebuilt } from '../features/projections/rebuild-types.js';
 import { ExpiryTimer } from '../features/expiry/expiry-timer.js';
+import type { AnyStore } from './types/writable-store.js';
 import type { FullWriter } from './writers/full-writer.js';
 
-export interface WritableStoreParts extends Omit<ReadableStoreParts, 'close'> {
+export interface WritableStoreParts extends Omit<StoreReaderParts, 'close'> {
   /** How the store commits. */
   readonly writer: FullWriter;
   /** Undefined if it has none. */
   readonly effects: OutboxProcessor | undefined;
 }
 
-/** A store that transactions can write to, in memory or in a log. */
-export class WritableStore extends ReadableStore {
+/**
+ * A store that transactions can write to, in memory or in a log.
+ *
+ * @typeParam IsAsync whether its writer returns promises
+ */
+export class WritableStore<S extends Tables, E extends Events, IsAsync extends boolean>
+  extends StoreReader<S, E>
+  implements AnyStore<S, E>, TransactMethods<S, E, IsAsync>, UndoMethod<S, E, IsAsync>
+{
   readonly #parts: FullParts;
   readonly #writer: FullWriter;
   readonly #effects: OutboxProcessor | undefined;
@@ -56,34 +67,22 @@ export class WritableStore extends ReadableStore {
     throw new MemoirError('OptionInvalid', 'the store has no effects: create it with { effects: [effects({ … })] }');
   }
 
-  transact(body: AnyBody, options: AnyTransactOptions = NO_OPTIONS): unknown {
-    return this.#writer.transact(body, options);
+  transact<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): Outcome<IsAsync, Appended<S, A, E>> {
+    return this.#writer.transact(body as unknown as AnyBody, options) as Outcome<IsAsync, Appended<S, A, E>>;
   }
 
-  async transactAsync(body: AnyAsyncBody, options: unknown = NO_OPTIONS): Promise<unknown> {
+  async transactAsync<A>(body: AsyncBody<S, A, E>, options: unknown = NO_OPTIONS): Promise<Appended<S, A, E>> {
     this.#asyncTransactions ??= this.#createAsyncTransactions();
     try {
-      return await this.#asyncTransactions.run(body, options);
+      return (await this.#asyncTransactions.run(body as unknown as AnyAsyncBody, options)) as Appended<S, A, E>;
     } catch (error) {
       this.#parts.writes.countError(error);
       throw error;
     }
   }
 
-  undo(point: number | Position | ChosenBatch, options: AnyUndoOptions = {}): unknown {
-    const run = (read?: ReadBatch): unknown => {
-      const undo = undoTransaction(this.#parts, point, options, read);
-      return this.#writer.transact(undo.body, undo.options);
-    };
-    const { retained } = this.#parts;
-    // The stacks choose among the batches that can be read synchronously.
-    const offset = point instanceof ChosenBatch ? Infinity : offsetOf(retained, point);
-    if (offset >= retained.floor || offset < retained.retainedFrom) return run();
-    // Only logs that processes share cannot be read synchronously, and their transactions return promises anyway.
-    const readAt = retained.head;
-    return new SlicedRead(this.#parts, undefined)
-      .run((pacer) => retained.archive!.batchToUndo(offset, pacer))
-      .then((read) => run({ ...read, readAt }));
+  undo<A>(point: number | Position, options: UndoOptions<S, E, A> = {}): Outcome<IsAsync, Undone<S, E, A>> {
+    return undo(this.#parts, this.#writer, point, options) as Outcome<IsAsync, Undone<S, E, A>>;
   }
 
   /** For `undoStacks`. */
@@ -92,21 +91,16 @@ export class WritableStore extends ReadableStore {
     return { log, committer, hasQueuedCalls: () => this.#writer.hasQueuedCalls === true };
   }
 
-  with(body: AnyBody, options: AnyTransactOptions = NO_OPTIONS): unknown {
-    this.#parts.liveQueries.refuseUntrackedRead();
-    return this.#parts.transactions.dryRun(body, options);
+  with<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): DryRun<S, A, E> {
+    return dryRun(this.#parts, body as unknown as AnyBody, options) as DryRun<S, A, E>;
   }
 
   together<A>(work: () => A): A {
-    const { streams, transactions, feed, retention } = this.#parts;
-    streams.checkOpen();
-    transactions.checkNotNested();
-    if (feed.draining) return work();
-    try {
-      return feed.after(work);
-    } finally {
-      retention.trim();
-    }
+    return together(this.#parts, work);
+  }
+
+  compact(before: number | Position): void {
+    compact(this.#parts, before);
   }
 
   async restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions = {}): Promise<void> {
@@ -117,39 +111,33 @@ export class WritableStore extends ReadableStore {
     this.#expiryTimer?.confirmClock();
   }
 
-  async erase(target: unknown, options: unknown = {}): Promise<unknown> {
+  async erase(target: unknown, options: unknown = {}): Promise<ErasureReceipt> {
     this.#writer.checkWritable();
     if (this.#writer.erasureLog === undefined) throw refusedError();
     return eraseRow(this.#parts, this.#writer.erasureLog, copyGraph(target), copyGraph(options));
   }
 
-  compact(before: number | Position): void {
-    this.#parts.retention.releaseBefore(offsetOf(this.#parts.log, before));
-    // Batches that are being delivered must stay; they go when every listener has them.
-    if (this.#parts.feed.draining) return;
-    this.#parts.retention.trim();
-    this.#parts.reconstruction.trim();
-  }
+  // Each of these returns this store, whose type the caller's interface computes from the arguments.
 
-  async addIndex(table: string, name: string, spec: unknown, options: AddIndexOptions = {}): Promise<this> {
+  async addIndex(table: string, name: string, spec: unknown, options: AddIndexOptions = {}): Promise<never> {
     await new SchemaChanges(this.#parts).addIndex(table, name, spec, options);
-    return this;
+    return this as never;
   }
 
-  dropIndex(table: string, name: string): this {
+  dropIndex(table: string, name: string): never {
     new SchemaChanges(this.#parts).dropIndex(table, name);
-    return this;
+    return this as never;
   }
 
-  addTable(name: string, definition: Table): this {
+  addTable(name: string, definition: Table): never {
     const rows = storedRows(this.#parts, name, definition);
     new SchemaChanges(this.#parts).addTable(name, definition, rows);
     insertStoredRows(this.#parts, this.#writer, name, rows);
     this.#startExpiryTimer();
-    return this;
+    return this as never;
   }
 
-  async rebuild(projection: unknown, options: RebuildOptions = {}): Promise<unknown> {
+  async rebuild<O extends Tables>(projection: Projection<O>, options: RebuildOptions<O> = {}): Promise<Rebuilt<O>> {
     return new ProjectionRebuilder(this.#parts, this.#writer).rebuild(projection, options);
   }
 

@@ -1,8 +1,5 @@
-import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
-import type { Batch, Change, ChangeKind } from '../log/batch.js';
-import type { Marker } from '../log/streams/cursor.js';
-import type { AnyCoalesced, Gap } from '../features/consumers/backpressure.js';
+import type { Change, ChangeKind } from '../log/batch.js';
 import type { Position } from '../log/position.js';
 
 /** Selects the batches of a stream, and what they contain. */
@@ -43,30 +40,4 @@ export interface FollowOptions {
    * `pinnedBytesMax`, and any age.
    */
   readonly holdLimit?: { readonly bytes?: number; readonly ageMs?: number };
-}
-
-/** Several batches merged into one, with their net changes. */
-export interface Coalesced<S extends Tables> extends Omit<AnyCoalesced, 'changes'> {
-  readonly changes: readonly Change<S>[];
-}
-
-/** What the handler of a consumer receives: batches, and the other items that its policy and options add. */
-export type Consumed<S extends Tables, E extends Events, P, M> =
-  | Batch<S, E>
-  | (P extends 'coalesceByKey' ? Coalesced<S> : never)
-  | (P extends 'drop' ? Gap : never)
-  | (M extends true ? Marker : never);
-
-/** Options of `consume`. */
-export interface ConsumeOptions<
-  S extends Tables,
-  N extends keyof S & string,
-  K extends string,
-  P,
-  M,
-> extends StreamOptions<S, N, K> {
-  /** What happens to batches that arrive while the handler is busy. */
-  readonly policy: P;
-  /** Adds `caughtUp` and `reset` markers. Without them, a restore ends the consumer with `LineageChanged`. */
-  readonly markers?: M;
 }

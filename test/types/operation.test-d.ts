@@ -2,6 +2,7 @@ import * as t from 'io-ts';
 import { describe, expectTypeOf, it } from 'vitest';
 
 import { openControlSocket } from '../../src/control.js';
+import type { SyncStore } from '../../src/full-store/types/writable-store.js';
 import { openStore, table, undoStacks } from '../../src/index.js';
 import type {
   Appended,
@@ -12,7 +13,6 @@ import type {
   Replica,
   SharedStore,
   Store,
-  SyncStore,
   Unchanged,
 } from '../../src/index.js';
 import type { SharedLogPlan } from '../../src/log-shared.js';

@@ -79,3 +79,32 @@ export interface ErasureReceipt {
   /** Where else the values may be, in words. */
   readonly notReached: readonly string[];
 }
+
+export interface EraseMethod<S extends Tables> {
+  /**
+   * Erases a row, or fields of it, from the present state and the whole history, as a law may demand for the data of a
+   * person: also from events, `meta`, ids, projections, and the files of the log. Transactions and followers go on
+   * meanwhile.
+   *
+   * @param row the table and the primary key
+   * @param options the new values of the erased fields, and more; see {@link EraseOptions}
+   * @returns what was changed, and where old values may still be, once the log has no byte of them
+   * @throws (rejects) `RowNotFound` if fields of a deleted row are to be erased; the errors of `transact`;
+   *   `SchemaIncompatible` if a migration step would bring a value back, or if an older definition does not allow a new
+   *   one; `Conflict` if the row keeps changing; `DefinitionInvalid` for wrong personal fields;
+   *   `OptionInvalid` also if the log cannot be rewritten
+   *
+   * @example
+   * ```ts
+   * import * as t from 'io-ts';
+   * import { createStore, table } from 'memoir';
+   *
+   * const customers = table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id' });
+   * const store = createStore({ tables: { customers } });
+   * store.transact((tx) => tx.customers.insert({ id: 'c1', email: 'ada@example.org' }));
+   * const { batches } = await store.erase({ table: 'customers', key: 'c1' }, { fields: { email: 'erased' } });
+   * console.log(batches, store.asOf(1).customers.get('c1')); // [ 1 ] { id: 'c1', email: 'erased' }
+   * ```
+   */
+  erase<N extends keyof S & string>(row: ErasedRow<S, N>, options?: EraseOptions<S, N>): Promise<ErasureReceipt>;
+}

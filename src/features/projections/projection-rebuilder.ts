@@ -1,3 +1,4 @@
+import type { Tables } from '../../codecs/definitions/table-types.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { ignoreRejection, isThenable } from '../../platform/promises.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
@@ -17,7 +18,7 @@ import { refuseOutdated } from './build/projection-versions.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import type { ProjectionParts } from './projections-feature.js';
-import type { RebuildOptions } from './rebuild-types.js';
+import type { RebuildOptions, Rebuilt } from './rebuild-types.js';
 import { canBuild, emptyState, newBuild, SLICE_MS, type Pace } from './new-build.js';
 
 /** Decides, given the rows that differ, whether a rebuilt projection replaces the present one. */
@@ -37,7 +38,7 @@ export class ProjectionRebuilder {
     this.#writer = writer;
   }
 
-  async rebuild(given: unknown, options: RebuildOptions): Promise<unknown> {
+  async rebuild<O extends Tables>(given: unknown, options: RebuildOptions<O>): Promise<Rebuilt<O>> {
     checkOptions('rebuild', options, ['sliceMs', 'signal', 'accept']);
     const { sliceMs = SLICE_MS, signal, accept } = options;
     if (accept !== undefined && typeof accept !== 'function')
@@ -56,7 +57,8 @@ export class ProjectionRebuilder {
           projection: name,
         },
       );
-    return this.#rebuild(checkReplacement(present, given), { sliceMs, signal }, accept as Accept | undefined);
+    const next = checkReplacement(present, given);
+    return this.#rebuild(next, { sliceMs, signal }, accept as Accept | undefined) as Promise<Rebuilt<O>>;
   }
 
   /** Rebuilds, one by one, the projections whose tables are missing or were made with other folds or dependencies. */

@@ -2,9 +2,9 @@ import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { isThenable } from '../../platform/promises.js';
+import type { CoreReadableStore } from '../../store/store-types.js';
 import { ChosenBatch } from './undo-transaction.js';
-import type { UndoOptions, Undone } from './undo-types.js';
-import type { DurableStore, Store } from '../../full-store/types/writable-store.js';
+import type { UndoMethod, Undone, UndoOptions } from './undo-types.js';
 import { ActorStacks, WRITTEN_BATCHES, type Stacks, type WrittenBatches } from './actor-stacks.js';
 
 /** For each user, named by `meta.actor`, the batches that can be undone and redone. */
@@ -50,11 +50,11 @@ export interface UndoStacks<S extends Tables, E extends Events, R> {
  * ```
  */
 export function undoStacks<S extends Tables, E extends Events = NoEvents>(
-  store: Store<S, E>,
+  store: CoreReadableStore<S, E> & UndoMethod<S, E, false>,
   options?: { readonly from?: number },
 ): UndoStacks<S, E, Undone<S, E, unknown>>;
 export function undoStacks<S extends Tables, E extends Events = NoEvents>(
-  store: DurableStore<S, E>,
+  store: CoreReadableStore<S, E> & UndoMethod<S, E, true>,
   options?: { readonly from?: number },
 ): UndoStacks<S, E, Promise<Undone<S, E, unknown>>>;
 export function undoStacks(store: object, options: { readonly from?: number } = {}): unknown {

@@ -1,3 +1,4 @@
+import type { Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
@@ -27,7 +28,7 @@ import { createFullParts, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import type { ProjectOptions } from '../types/readable-store.js';
 import {
-  ProjectedStore,
+  ProjectionFollower,
   projectionMetadata,
   type FollowPlan,
   type Hold,
@@ -45,7 +46,7 @@ export async function followStore(
   older: OlderBatches | undefined,
   given: unknown,
   options: ProjectOptions,
-): Promise<ProjectedStore> {
+): Promise<ProjectionFollower<Tables>> {
   checkOptions('project', options, ['snapshot', 'batches', 'keep', 'hold', 'retry', 'parkedMax']);
   const { streams, settings, engine, log } = source;
   streams.checkOpen();
@@ -64,7 +65,7 @@ export async function followStore(
     // The source may have closed or been restored while the state was built.
     streams.checkOpen();
     if (log.epoch !== epoch) throw buildAborted(definition.name);
-    return new ProjectedStore(
+    return new ProjectionFollower(
       { source, older, ...createProjectionParts(source, start, keep), start, plan, build },
       followStore,
     );

@@ -1,3 +1,5 @@
+import type { NoEvents } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { MetadataStart } from '../../features/encoding/stored-metadata.js';
 import type { Abort } from '../../platform/abort.js';
 import { checkOptions, type MemoirError } from '../../platform/errors.js';
@@ -19,9 +21,9 @@ import { checkStructures } from '../check-store.js';
 import { FollowerErasures, type Correction } from '../../features/erasure/follower-erasure.js';
 import type { FullParts } from '../full-parts.js';
 import { replaceState } from '../restore.js';
-import { ReadableStore } from '../readable-store.js';
 import { refoldedBatches, type OlderBatches } from '../../features/projections/refolded-batches.js';
-import type { ProjectOptions } from '../types/readable-store.js';
+import { StoreReader } from '../store-reader.js';
+import type { ProjectedStore, ProjectOptions } from '../types/readable-store.js';
 import { checkProjection } from '../../features/projections/check-projection.js';
 import { Restart } from './restart.js';
 import type { Parked } from '../../features/projections/build/parked-batches.js';
@@ -86,7 +88,10 @@ type Follow = (
 ) => Promise<unknown>;
 
 /** A projection that follows a store at its own pace: a read-only store with tables, log and history of its own. */
-export class ProjectedStore extends ReadableStore implements Listener {
+export class ProjectionFollower<S extends Tables>
+  extends StoreReader<S, NoEvents>
+  implements ProjectedStore<S>, Listener
+{
   readonly #parts: FullParts;
   readonly #start: ProjectedStart;
   #state: StandaloneProjection;

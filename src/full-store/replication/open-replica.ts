@@ -10,8 +10,8 @@ import { readOnlyStore } from '../compose-store.js';
 import { replaceState, SnapshotRestore } from '../restore.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import { resolveStoreOptions } from '../full-settings.js';
-import type { ReadableStore } from '../readable-store.js';
 import { applyToReplica } from '../../features/erasure/erase-from-memory.js';
+import type { ReadableStore } from '../types/readable-store.js';
 import { BatchApplier } from './batch-applier.js';
 import type { RestoreOptions } from '../types/options.js';
 import { checkReceivedBatch } from './check-received-batch.js';
@@ -51,7 +51,7 @@ export function openReplica<
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
 >(options: ReplicaOptions<S, E> & { readonly projections?: P }): Replica<S & TablesOf<P>, E> {
-  return new AppliedReplica(options) as unknown as Replica<S & TablesOf<P>, E>;
+  return new AppliedReplica<S & TablesOf<P>, E>(options);
 }
 
 /** `ReplicaSource` without the types of the tables. */
@@ -60,9 +60,8 @@ interface Source {
   follow(options: { readonly from: number }): AsyncIterable<unknown>;
 }
 
-/** `Replica` without the types of the tables. */
-class AppliedReplica {
-  readonly store: ReadableStore;
+class AppliedReplica<S extends Tables, E extends Events> implements Replica<S, E> {
+  readonly store: ReadableStore<S, E>;
   readonly #parts: FullParts;
   readonly #restores = new SerialQueue();
   readonly #applier: BatchApplier;

@@ -1,3 +1,5 @@
+import type { Events } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
@@ -15,13 +17,14 @@ import { followStore } from '../projected/follow-store.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
 import { initializeLog } from '../recovery/initialize-log.js';
 import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
+import type { SharedStore } from '../types/shared-store.js';
 import { DurableWriter } from '../writers/durable-writer.js';
 import { SnapshotSchedule, type GrowthLimits } from '../writers/snapshot-schedule.js';
 import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { AppendTurns } from './append-turns.js';
 import { isOutdatedRead } from './block-receiver.js';
 import { startSharedEffects } from './shared-effects.js';
-import { SharedStore } from './shared-store.js';
+import { SharedLogStore, type SharedStoreParts } from './shared-log-store.js';
 import { SharedWriter } from './shared-writer.js';
 import { WriterElection } from './writer-election.js';
 
@@ -43,7 +46,7 @@ export async function openSharedStore(
   settings: FullSettings,
   plan: SharedLogPlan,
   pendingBytesMax: number,
-): Promise<SharedStore> {
+): Promise<SharedStore<Tables, Events>> {
   const log = await plan.join(settings.onError);
   try {
     if (log.warning !== undefined) settings.onError(log.warning);
@@ -80,8 +83,8 @@ export async function openSharedStore(
     if (isOutdated) await waitForUpgrades(shared, election, plan);
     writer.start();
     const effects = startSharedEffects(parts, shared, { log, plan, election });
-    const project = (...given: Parameters<SharedStoreProject>) => followStore(parts, shared, ...given);
-    return new SharedStore({ parts, writer: shared, election, consumers: undefined, effects, project });
+    const project: SharedStoreParts['project'] = (...given) => followStore(parts, shared, ...given);
+    return new SharedLogStore({ parts, writer: shared, election, consumers: undefined, effects, project });
   } catch (error) {
     // The caller gets the first error.
     await log.close().catch(() => undefined);
@@ -119,8 +122,6 @@ async function beginLog(log: BlockLog, writers: Writers): Promise<void> {
     await log.refresh();
   }
 }
-
-type SharedStoreProject = ConstructorParameters<typeof SharedStore>[0]['project'];
 
 async function recover(
   settings: FullSettings,

@@ -1,19 +1,25 @@
 import type { Observable } from 'rxjs';
 
+import type { Events } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
-import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
-import { DurableStore, type DurableStoreParts } from '../durable-store.js';
-import type { WriterInfo } from '../types/shared-store.js';
+import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { Appended, Body } from '../../txn/transaction-types.js';
+import { LoggedStore, type LoggedStoreParts } from '../logged-store.js';
+import type { SharedStore, WriterInfo } from '../types/shared-store.js';
 import type { SharedWriter } from './shared-writer.js';
 import type { WriterElection } from './writer-election.js';
 
-export interface SharedStoreParts extends DurableStoreParts {
+export interface SharedStoreParts extends LoggedStoreParts {
   readonly writer: SharedWriter;
   readonly election: WriterElection;
 }
 
 /** A durable store whose log several processes share. */
-export class SharedStore extends DurableStore {
+export class SharedLogStore<S extends Tables, E extends Events>
+  extends LoggedStore<S, E, true>
+  implements SharedStore<S, E>
+{
   readonly #parts: SharedStoreParts;
 
   constructor(parts: SharedStoreParts) {
@@ -26,7 +32,7 @@ export class SharedStore extends DurableStore {
   }
 
   /** The body may wait for its turn, or run again, after the caller has changed the options. */
-  override transact(body: AnyBody, options?: AnyTransactOptions): unknown {
+  override transact<A>(body: Body<S, A, E>, options?: AnyTransactOptions): Promise<Appended<S, A, E>> {
     return super.transact(body, copyGraph(options));
   }
 

@@ -1,17 +1,23 @@
+import type { Events } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { NamedConsumerMethods } from '../features/consumers/consumer-types.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
+import type { FirstState } from '../features/past-states/past-types.js';
+import type { Undone, UndoOptions } from '../features/undo/undo-types.js';
 import { MemoirError } from '../platform/errors.js';
 import type { ConsumerPosition } from '../log/byte-log.js';
-import type { AnyHandler } from '../features/consumers/consumer.js';
+import type { AnyHandler, Consumption } from '../features/consumers/consumer.js';
 import type { Position } from '../log/position.js';
-import type { AnyUndoOptions } from '../features/undo/undo-transaction.js';
 import type { NamedConsumers, NamedFollowOptions } from '../features/consumers/named-consumers.js';
 import { firstInLog } from '../features/past-states/first-in-log.js';
 import type { Condition } from '../features/past-states/first-where.js';
+import type { View } from '../projections/queries/view-types.js';
+import type { Outcome } from '../store/store-types.js';
 import { WritableStore, type WritableStoreParts } from './writable-store.js';
 import type { DurableWriter } from './writers/durable-writer.js';
 import type { FullWriter } from './writers/full-writer.js';
 
-export interface DurableStoreParts extends WritableStoreParts {
+export interface LoggedStoreParts extends WritableStoreParts {
   readonly writer: FullWriter & Pick<DurableWriter, 'saveSnapshot'>;
   /** Undefined if the log cannot store their positions. */
   readonly consumers: NamedConsumers | undefined;
@@ -20,31 +26,37 @@ export interface DurableStoreParts extends WritableStoreParts {
 }
 
 /** A writable store whose log outlives the process. */
-export class DurableStore extends WritableStore {
-  readonly #parts: DurableStoreParts;
+export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boolean>
+  extends WritableStore<S, E, IsAsync>
+  implements NamedConsumerMethods
+{
+  readonly #parts: LoggedStoreParts;
 
-  constructor(parts: DurableStoreParts) {
+  constructor(parts: LoggedStoreParts) {
     super(parts);
     this.#parts = parts;
   }
 
-  override follow(options: NamedFollowOptions = {}): unknown {
-    return options.name === undefined ? super.follow(options) : this.#named.follow(options);
+  override follow<Item>(options: NamedFollowOptions = {}): AsyncIterableIterator<Item> {
+    return options.name === undefined
+      ? super.follow(options)
+      : (this.#named.follow(options) as AsyncIterableIterator<Item>);
   }
 
+  override firstWhere(condition: Condition, options: { readonly from: 'log' }): Promise<FirstState<S, E> | undefined>;
+  override firstWhere(
+    condition: Condition,
+    options?: { readonly from?: number | Position },
+  ): FirstState<S, E> | undefined;
   override firstWhere(condition: Condition, options: { readonly from?: number | Position | 'log' } = {}): unknown {
-    const { from } = options;
-    if (from !== 'log') return super.firstWhere(condition, options as { readonly from?: number | Position });
-    return firstInLog(this.#parts.parts, this.#parts.writer, condition);
+    if (options.from === 'log') return firstInLog(this.#parts.parts, this.#parts.writer, condition);
+    return super.firstWhere(condition as (view: View<S>) => unknown, options as { readonly from?: number | Position });
   }
 
   /** Rejects with errors that a store in memory throws, unless transactions are synchronous here, too. */
-  override undo(point: number | Position, options?: AnyUndoOptions): unknown {
-    return this.#parts.isSync === true ? super.undo(point, options) : this.#undoLater(point, options);
-  }
-
-  async #undoLater(point: number | Position, options?: AnyUndoOptions): Promise<unknown> {
-    return await super.undo(point, options);
+  override undo<A>(point: number | Position, options?: UndoOptions<S, E, A>): Outcome<IsAsync, Undone<S, E, A>> {
+    const run = () => super.undo(point, options);
+    return this.#parts.isSync === true ? run() : (promiseOf(run) as ReturnType<typeof run>);
   }
 
   consumers(): readonly ConsumerPosition[] {
@@ -78,7 +90,11 @@ export class DurableStore extends WritableStore {
   }
 
   /** Asynchronous transactions can wait for a slow consumer. */
-  override consume(handler: AnyHandler, options: AnyConsumeOptions): unknown {
+  override consume(handler: AnyHandler, options: AnyConsumeOptions): Consumption {
     return this.#parts.parts.consumers.consume(handler, options, this.#parts.isSync !== true);
   }
+}
+
+async function promiseOf(run: () => unknown): Promise<unknown> {
+  return await run();
 }

@@ -1,0 +1,35 @@
+import type { Events } from '../../codecs/definitions/event-types.js';
+import type { Abort } from '../../platform/abort.js';
+import type { StoreParts } from '../../store/store-parts.js';
+import type { ReadOptions } from '../past-states/past-types.js';
+import { SlicedRead } from '../past-states/sliced-read.js';
+import { checkStream } from './emitted-events.js';
+import { LoggedStream, type EventStream } from './event-stream.js';
+import { visibleRows } from './stream-state/stream-tables.js';
+
+export interface StreamMethods<E extends Events> {
+  /** The events of a stream whose batches are still in the log. @throws `OptionInvalid` */
+  stream(name: string): EventStream<E>;
+  /** As `stream`, with the events that a shared log has beyond `floor`. To find them, it reads all its batches. */
+  streamAsync(name: string, options?: ReadOptions): Promise<EventStream<E>>;
+}
+
+/** Implements `stream`. `stream` reads from `logged` the events that are not part of the state. */
+export function openStream(parts: StoreParts, name: unknown) {
+  parts.liveQueries.refuseUntrackedRead();
+  checkStream(name);
+  const { retained: log, metadata, transactionParts } = parts;
+  const logged = new LoggedStream({ log, name, head: metadata.streams.get(name) ?? 0, tail: [] });
+  return { logged, stream: transactionParts.streamState.open(logged, visibleRows(parts)) };
+}
+
+/** Implements `streamAsync`. */
+export async function scanStream(parts: StoreParts, name: unknown, signal: Abort | undefined) {
+  const { stream, logged } = openStream(parts, name);
+  const { archive } = parts.retained;
+  await new SlicedRead(parts, signal).run(function* (pacer) {
+    if (archive === undefined || archive.isSync || stream.floor === 1) return;
+    LoggedStream.useScan(logged, { found: yield* archive.scanStream(logged.name, pacer) });
+  });
+  return stream;
+}

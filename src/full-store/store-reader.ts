@@ -1,0 +1,165 @@
+import type { Events } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
+import { openStream, scanStream } from '../features/events/stream-methods.js';
+import type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
+import type { Projection } from '../features/projections/definition/projection-types.js';
+import { readStateHash } from '../features/state-hashes/read-state-hash.js';
+import { checkOptions } from '../platform/errors.js';
+import type { Change } from '../log/batch.js';
+import type { AnyHandler, Consumption } from '../features/consumers/consumer.js';
+import { type EventStream } from '../features/events/event-stream.js';
+import { type Position } from '../log/position.js';
+import { SYNC, type Pacer } from '../platform/pacer.js';
+import { runStepsNow, type Steps } from '../platform/steps.js';
+import type { View } from '../projections/queries/view-types.js';
+import type { Snapshot } from '../features/snapshots/snapshot.js';
+import { CoreReader } from '../store/core-reader.js';
+import type { HistoryRange, RowChange } from '../store/store-types.js';
+import { checkStore } from './check-store.js';
+import { firstWhere } from '../features/past-states/first-where.js';
+import { readDiff, readRowHistory } from '../store/past-reads.js';
+import { SlicedRead } from '../features/past-states/sliced-read.js';
+import { stepsInSlices, stepsOf } from '../features/past-states/steps.js';
+import { statsOf, type StoreStats } from '../features/statistics/stats.js';
+import { takeSnapshot } from '../features/snapshots/take-snapshot.js';
+import type { FullParts } from './full-parts.js';
+import type { ProjectedStore, ProjectOptions, ReadableStore } from './types/readable-store.js';
+
+export interface StoreReaderParts {
+  /** Where the store reads from. */
+  readonly parts: FullParts;
+  /** Starts a projection that follows the store. */
+  readonly project: (projection: unknown, options: ProjectOptions) => Promise<unknown>;
+  readonly close: () => void | Promise<void>;
+}
+
+type From = Pick<HistoryRange, 'from'>;
+
+/** The key of a method for `memoir/metrics`, which a read-only copy of the methods has, too. */
+const HISTOGRAMS = Symbol.for('memoir.histograms');
+
+/** The reading methods of the core, and those of the features. */
+export class StoreReader<S extends Tables, E extends Events> extends CoreReader<S, E> implements ReadableStore<S, E> {
+  readonly #parts: FullParts;
+  readonly #project: StoreReaderParts['project'];
+  readonly #close: StoreReaderParts['close'];
+
+  constructor({ parts, project, close }: StoreReaderParts) {
+    super(parts);
+    this.#parts = parts;
+    this.#project = project;
+    this.#close = close;
+  }
+
+  get retainedFrom(): number {
+    return this.#parts.retained.retainedFrom;
+  }
+
+  async asOfAsync(
+    point: number | Date | Position,
+    options: { readonly label?: string } & ReadOptions = {},
+  ): Promise<View<S>> {
+    checkOptions('asOfAsync', options, ['label', 'signal']);
+    const { label = 'asOfAsync()' } = options;
+    return this.#inSlices(options, (pacer) => this.#parts.views.asOf(point, label, pacer));
+  }
+
+  async diffAsync(
+    from: number | Position,
+    to: number | Position,
+    options: ReadOptions = {},
+  ): Promise<readonly Change<S>[]> {
+    checkOptions('diffAsync', options, ['signal']);
+    return this.#inSlices(options, (pacer) => readDiff(this.#parts, from, to, pacer));
+  }
+
+  steps(range: StepsRange = {}): Iterable<Step<S, E>> {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    return stepsOf(this.#parts, range) as Iterable<Step<S, E>>;
+  }
+
+  stepsAsync(range: StepsRange & ReadOptions = {}): AsyncIterable<Step<S, E>> {
+    return stepsInSlices(this.#parts, range) as AsyncIterable<Step<S, E>>;
+  }
+
+  firstWhere(condition: (view: View<S>) => unknown, options: From = {}): FirstState<S, E> | undefined {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    checkOptions('firstWhere', options, ['from']);
+    return runStepsNow(firstWhere(this.#parts, condition, options.from, SYNC)) as FirstState<S, E> | undefined;
+  }
+
+  async firstWhereAsync(
+    condition: (view: View<S>) => unknown,
+    options: From & ReadOptions = {},
+  ): Promise<FirstState<S, E> | undefined> {
+    checkOptions('firstWhereAsync', options, ['from', 'signal']);
+    return this.#inSlices(options, (pacer) => firstWhere(this.#parts, condition, options.from, pacer));
+  }
+
+  async historyAsync<R>(
+    table: string,
+    key: unknown,
+    range: HistoryRange & ReadOptions = {},
+  ): Promise<readonly RowChange<R>[]> {
+    checkOptions('historyAsync', range, ['from', 'to', 'signal']);
+    return this.#inSlices(range, (pacer) => readRowHistory(this.#parts, { table, key }, range, pacer));
+  }
+
+  /** @typeParam A the result of the work, with the types of the tables */
+  #inSlices<A>({ signal }: ReadOptions, work: (pacer: Pacer) => Steps<unknown>): Promise<A> {
+    return new SlicedRead(this.#parts, signal).run(work) as Promise<A>;
+  }
+
+  snapshot(options: { readonly label?: string } = {}): Snapshot {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    checkOptions('snapshot', options, ['label']);
+    return takeSnapshot(this.#parts, options.label ?? 'snapshot()');
+  }
+
+  stateHash(point?: number | Position): string {
+    return readStateHash(this.#parts, point);
+  }
+
+  consume(handler: AnyHandler, options: AnyConsumeOptions): Consumption {
+    return this.#parts.consumers.consume(handler, options, false);
+  }
+
+  stream(name: string): EventStream<E> {
+    return openStream(this.#parts, name).stream as EventStream<E>;
+  }
+
+  async streamAsync(name: string, options: ReadOptions = {}): Promise<EventStream<E>> {
+    checkOptions('streamAsync', options, ['signal']);
+    return scanStream(this.#parts, name, options.signal) as Promise<EventStream<E>>;
+  }
+
+  async project<O extends Tables, P extends Tables>(
+    projection: Projection<O, P>,
+    options: ProjectOptions = {},
+  ): Promise<ProjectedStore<O & P>> {
+    return this.#project(projection, options) as Promise<ProjectedStore<O & P>>;
+  }
+
+  stats(): StoreStats<S> {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    return statsOf(this.#parts) as StoreStats<S>;
+  }
+
+  /** The histograms behind the durations in `stats`. They tell their listeners of each duration. */
+  [HISTOGRAMS](): Pick<FullParts['writes'], 'durations' | 'syncs'> {
+    return this.#parts.writes;
+  }
+
+  check(): void {
+    checkStore(this.#parts);
+  }
+
+  close(): void | Promise<void> {
+    return this.#close();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+}
