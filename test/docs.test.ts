@@ -77,7 +77,10 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
     const known = [
       ...Object.keys(manifest.exports).map((name) => name.replace('.', 'memoir')),
       ...Object.keys(manifest.peerDependencies),
-      ...['zod', 'zod/v3', 'valibot', 'arktype'],
+      'zod',
+      'zod/v3',
+      'valibot',
+      'arktype',
     ];
     const problems = live.flatMap((block) =>
       parse({ path: `${block.name}.ts`, text: block.code }).imports.flatMap(({ specifier }) =>

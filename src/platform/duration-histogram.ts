@@ -9,8 +9,8 @@ export interface DurationStats {
 
 /** From 1 µs, for a transaction in memory, to 10 s, for a disk that does not answer. Three limits per decade. */
 export const DURATION_LIMITS: readonly number[] = [
-  ...[1e-6, 2.5e-6, 5e-6, 1e-5, 2.5e-5, 5e-5, 1e-4, 2.5e-4, 5e-4, 1e-3, 2.5e-3, 5e-3],
-  ...[0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
+  1e-6, 2.5e-6, 5e-6, 1e-5, 2.5e-5, 5e-5, 1e-4, 2.5e-4, 5e-4, 1e-3, 2.5e-3, 5e-3, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1,
+  2.5, 5, 10,
 ];
 
 /** Counts durations by their length. */

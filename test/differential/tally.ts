@@ -28,8 +28,20 @@ export class Tally {
   /** The statements, errors and indexes that no history has reached. */
   missing(): string[] {
     const expected = [
-      ...['insert', 'put', 'update', 'delete', 'deleteRange', 'commit', 'abort', 'dry run'],
-      ...['openView', 'closeView', 'dump', 'next', 'diff', 'history'],
+      'insert',
+      'put',
+      'update',
+      'delete',
+      'deleteRange',
+      'commit',
+      'abort',
+      'dry run',
+      'openView',
+      'closeView',
+      'dump',
+      'next',
+      'diff',
+      'history',
     ];
     expected.push('UniqueViolation', 'MissingValue', 'RowNotFound', 'KeyChanged');
     for (const table of ['stock', 'own'] as const) {

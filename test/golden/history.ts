@@ -42,10 +42,21 @@ type Options = Pick<StoreOptions<Tables>, 'codec' | 'lineage'>;
 
 const row = (id: string, more: object = {}): t.TypeOf<typeof Everything> =>
   ({
-    ...{ id, text: 'ü😀\u0000', real: -0.1, whole: -(2 ** 52) - 1, large: -(2n ** 63n), flag: true },
-    ...{ when: new Date(-1), raw: Uint8Array.of(0, 255), list: ['a', null], map: { z: 1, __proto: -0, a: Infinity } },
-    ...{ word: 'half-done', pair: ['p', 1], shape: { kind: 'square', side: 2 } },
-    ...{ tree: { label: 'root', kids: [{ label: 'leaf', kids: [] }] }, any: { $date: [1n, new Date(7)] } },
+    id,
+    text: 'ü😀\u0000',
+    real: -0.1,
+    whole: -(2 ** 52) - 1,
+    large: -(2n ** 63n),
+    flag: true,
+    when: new Date(-1),
+    raw: Uint8Array.of(0, 255),
+    list: ['a', null],
+    map: { z: 1, __proto: -0, a: Infinity },
+    word: 'half-done',
+    pair: ['p', 1],
+    shape: { kind: 'square', side: 2 },
+    tree: { label: 'root', kids: [{ label: 'leaf', kids: [] }] },
+    any: { $date: [1n, new Date(7)] },
     ...more,
   }) as never;
 

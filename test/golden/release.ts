@@ -17,31 +17,44 @@ const Order = t.intersection([
   t.partial({ note: t.union([t.string, t.null]) }),
 ]);
 const orders = table(Order, {
-  ...{ primaryKey: 'id', aliases: ['purchases'] },
+  primaryKey: 'id',
+  aliases: ['purchases'],
   indexes: { byCustomer: ['customer', 'cents'] },
 });
 const parts = table(t.strict({ shop: t.string, no: t.Int, tags: t.array(t.string) }), {
-  ...{ primaryKey: ['shop', 'no'], aliases: ['stock'] },
+  primaryKey: ['shop', 'no'],
+  aliases: ['stock'],
   fields: { no: { aliases: ['number'] }, tags: { default: ['old'] } },
 });
 const events = { Paid: t.strict({ order: t.string, cents: t.Int }) };
 
 const paid = projection({
-  ...{ name: 'paid', version: 2, events },
+  name: 'paid',
+  version: 2,
+  events,
   tables: { paid: table(t.strict({ order: t.string, cents: t.number }), { primaryKey: 'order' }) },
   on: { Paid: (tx, { data }) => void tx.paid.put(data) },
 });
 const revenue = valueProjection({
-  ...{ name: 'revenue', version: 1, events, value: t.number, initial: 0 },
+  name: 'revenue',
+  version: 1,
+  events,
+  value: t.number,
+  initial: 0,
   on: { Paid: (total: number, { data }) => total + data.cents },
 });
 const spending = groupBy({
-  ...{ name: 'spending', of: { orders }, by: 'customer' },
+  name: 'spending',
+  of: { orders },
+  by: 'customer',
   measures: { orders: count(), cents: sum('cents') },
 });
 
 const definitions = {
-  ...{ tables: { orders, parts }, events, projections: [paid, revenue, spending], stateHash: true },
+  tables: { orders, parts },
+  events,
+  projections: [paid, revenue, spending],
+  stateHash: true,
   migrate: {
     orders: {
       2: ({ id, euros }: { id: string; euros: number }) => ({
@@ -189,7 +202,10 @@ const command = commandOn(definitions.tables, events);
 /** A state machine. */
 export function createMachine(codec: ByteCodec) {
   return createFsm({
-    ...{ tables: definitions.tables, events, projections: [revenue], codec },
+    tables: definitions.tables,
+    events,
+    projections: [revenue],
+    codec,
     commands: {
       order: command(t.strict({ id: t.string }), (tx, { id }, { at }) => {
         tx.orders.insert({ id, customer: 'ada', cents: tx.nextId('order'), at: new Date(at) });

@@ -13,9 +13,14 @@ import { root } from './repository.js';
  */
 export async function bundleScript(script: string, dir: string): Promise<string> {
   await build({
-    ...{ configFile: false, root, logLevel: 'error' },
+    configFile: false,
+    root,
+    logLevel: 'error',
     build: {
-      ...{ ssr: script, outDir: dir, emptyOutDir: false, target: 'node20' },
+      ssr: script,
+      outDir: dir,
+      emptyOutDir: false,
+      target: 'node20',
       rolldownOptions: { output: { entryFileNames: '[name].mjs' } },
     },
     ssr: { noExternal: true },

@@ -27,7 +27,10 @@ export async function openSender(dir: string, socketPath: string, fsync?: FileLo
     if (await answer) throw new Error('refused');
   };
   const sending = effects({
-    ...{ name: 'sending', events, concurrency: CONCURRENCY, retry: { firstMs: 2 } },
+    name: 'sending',
+    events,
+    concurrency: CONCURRENCY,
+    retry: { firstMs: 2 },
     on: { Numbered: async ({ stream, data: { n } }, { key }) => send({ key, stream, n }) },
   });
   const log = fileLog({

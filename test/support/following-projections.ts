@@ -39,7 +39,9 @@ type Money = { readonly customer: string; readonly cents: number };
 /** From rows: sums of the orders of each customer, and of the rows of another projection. */
 export const tallies = (faults: FoldFaults) =>
   projection({
-    ...{ name: 'tallies', from: 'rows', sources: { ...base, totals: sums } },
+    name: 'tallies',
+    from: 'rows',
+    sources: { ...base, totals: sums },
     tables: { tallies: table(Tally, { primaryKey: 'key', indexes: { byCents: ['cents'] } }) },
     on: {
       changes: {
@@ -77,7 +79,9 @@ const Step = t.strict({ customer: t.string, times: t.number, last: t.number, ord
 /** From the log: the history of each customer. It also reads the source table. */
 export const trails = (faults: FoldFaults) =>
   projection({
-    ...{ name: 'trails', sources: base, events },
+    name: 'trails',
+    sources: base,
+    events,
     tables: { trails: table(Step, { primaryKey: 'customer' }) },
     on: {
       changes: {

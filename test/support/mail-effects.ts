@@ -13,7 +13,9 @@ export type Handler = (id: string, context: EffectContext) => unknown;
 /** An effect that calls a handler with the id of each ticket that is opened. */
 export const mailsTo = (handler: Handler, options: Partial<EffectOptions<typeof events>> = {}) =>
   effects({
-    ...{ name: 'mails', events, retry: { firstMs: 0 } },
+    name: 'mails',
+    events,
+    retry: { firstMs: 0 },
     on: { Opened: ({ data }, context) => handler(data.id, context) },
     ...options,
   });

@@ -15,7 +15,10 @@ const tables = {
   addresses: table(t.strict({ id: t.Int, customer: t.Int, street: t.string }), { primaryKey: 'id' }),
 };
 const split = upgrade({
-  ...{ name: 'addresses', from: { customers: oldCustomers }, to: tables, portions: { of: 'customers', rows: 10 } },
+  name: 'addresses',
+  from: { customers: oldCustomers },
+  to: tables,
+  portions: { of: 'customers', rows: 10 },
   run(_, tx, rows) {
     writeSync(1, `${rows[0]!.id}\n`);
     for (const { id, street } of rows)

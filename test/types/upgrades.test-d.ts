@@ -28,7 +28,9 @@ describe('an upgrade', () => {
         },
       });
       const divided = upgrade({
-        ...{ ...options, name: 'divided', portions: { of: 'customers', rows: 100 } },
+        ...options,
+        name: 'divided',
+        portions: { of: 'customers', rows: 100 },
         run(_, tx, rows) {
           for (const { id, street } of rows) tx.addresses.insert({ customer: id, street });
         },

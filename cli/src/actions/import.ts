@@ -113,7 +113,11 @@ async function copyInMemory(
   if (!hasLog) return memoir.createStore(settings);
   const log = files.fileLog({ dir });
   const reader = await memoir.openStore({
-    ...{ ...definitions, log, readOnly: true, mode: 'production', keep: { batches: 1 } },
+    ...definitions,
+    log,
+    readOnly: true,
+    mode: 'production',
+    keep: { batches: 1 },
   });
   try {
     const { codec } = log;

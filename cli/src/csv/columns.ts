@@ -9,8 +9,13 @@ import { readNumber, type NumberStyle } from './numbers.js';
 type Kind = 'text' | 'number' | 'bigint' | 'boolean' | 'date' | 'bytes' | 'json';
 
 const KINDS: Readonly<Partial<Record<Shape['kind'], Kind>>> = {
-  ...{ string: 'text', int: 'number', number: 'number', bigint: 'bigint' },
-  ...{ boolean: 'boolean', date: 'date', bytes: 'bytes' },
+  string: 'text',
+  int: 'number',
+  number: 'number',
+  bigint: 'bigint',
+  boolean: 'boolean',
+  date: 'date',
+  bytes: 'bytes',
 };
 
 /** What an empty cell can mean. */

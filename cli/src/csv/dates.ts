@@ -135,8 +135,15 @@ function offsetAt(instant: number, zone: string): number {
 function formatFor(timeZone: string): Intl.DateTimeFormat {
   const numeric = 'numeric' as const;
   return new Intl.DateTimeFormat('en-US', {
-    ...{ timeZone, hourCycle: 'h23', calendar: 'gregory' },
-    ...{ year: numeric, month: numeric, day: numeric, hour: numeric, minute: numeric, second: numeric },
+    timeZone,
+    hourCycle: 'h23',
+    calendar: 'gregory',
+    year: numeric,
+    month: numeric,
+    day: numeric,
+    hour: numeric,
+    minute: numeric,
+    second: numeric,
   });
 }
 

@@ -73,8 +73,10 @@ function recordsOf(beginning: string, separator: string): readonly (readonly str
 /** How the CSV library reads any file: lines may end in any way, and have any number of cells. */
 export function csvOptions(separator: string) {
   return {
-    ...{ delimiter: separator, record_delimiter: ['\r\n', '\n', '\r'] },
-    ...{ relax_column_count: true, relax_quotes: true },
+    delimiter: separator,
+    record_delimiter: ['\r\n', '\n', '\r'],
+    relax_column_count: true,
+    relax_quotes: true,
   };
 }
 

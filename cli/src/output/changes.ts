@@ -59,7 +59,10 @@ export class ChangeJson {
   batch(batch: AnyBatch, changes: readonly AnyChange[]): unknown {
     const { offset, at, id, meta, events } = batch;
     return {
-      ...{ offset, at: new Date(at).toISOString(), id, meta: encodePlain(meta) },
+      offset,
+      at: new Date(at).toISOString(),
+      id,
+      meta: encodePlain(meta),
       changes: changes.map((change) => this.change(change)),
       events: (
         events as unknown as readonly { readonly type: string; readonly data: unknown; readonly stream?: string }[]

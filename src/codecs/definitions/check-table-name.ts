@@ -2,7 +2,15 @@ import { invalidDefinition as invalid } from '../../platform/errors.js';
 
 /** Names of members of views and transactions, and names with a special meaning in JavaScript. */
 const RESERVED = new Set([
-  ...['offset', 'lineage', 'close', 'at', 'nextId', 'random', 'emit', 'stream', 'then'],
+  'offset',
+  'lineage',
+  'close',
+  'at',
+  'nextId',
+  'random',
+  'emit',
+  'stream',
+  'then',
   ...Object.getOwnPropertyNames(Object.prototype),
 ]);
 

@@ -64,8 +64,17 @@ export function checkKeyField(path: string, name: string, found: readonly Field[
 }
 
 const CONTAINERS = new Set([
-  ...['ArrayType', 'ReadonlyArrayType', 'AnyArrayType', 'TupleType', 'DictionaryType', 'AnyDictionaryType'],
-  ...['InterfaceType', 'PartialType', 'IntersectionType', 'BytesType', 'ObjectType'],
+  'ArrayType',
+  'ReadonlyArrayType',
+  'AnyArrayType',
+  'TupleType',
+  'DictionaryType',
+  'AnyDictionaryType',
+  'InterfaceType',
+  'PartialType',
+  'IntersectionType',
+  'BytesType',
+  'ObjectType',
 ]);
 
 function adviceFor(tag: string): string {

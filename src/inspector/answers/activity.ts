@@ -34,7 +34,8 @@ export const activityAnswer: Answer<'activity'> = async ({ source, projections }
   const tables = names.map((name): TableSize => {
     const { rows, past, bytes, indexes } = stats.tables[name]!;
     const sizes = Object.entries(indexes).map(([index, size]) => ({
-      ...{ name: index, entries: size.entries },
+      name: index,
+      entries: size.entries,
       bytes: size.bytes + size.pastBytes,
     }));
     return { name, rows, past, bytes, indexes: sizes, history: rowCounts.map((counts) => counts.get(name) ?? 0) };
@@ -72,7 +73,9 @@ async function countRows(
 
 function projectionInfo(name: string, { head, lag, failure, parked }: InspectedProjection): ProjectionInfo {
   return {
-    ...{ name, head, lag },
+    name,
+    head,
+    lag,
     ...(failure !== undefined && { failure: failure.message }),
     parkedCount: parked.length,
     parked: parked.slice(-PARKED_MAX).map(({ offset, error }) => ({

@@ -55,7 +55,8 @@ export const batchAnswer: Answer<'batch'> = (inspected, parameters) => {
 
 export function batchLine({ offset, at, id, hasGeneratedId, meta, changes, events }: AnyBatch): BatchLine {
   return {
-    ...{ offset, at },
+    offset,
+    at,
     ...(id !== undefined && hasGeneratedId !== true && { id: cutText(id, CELL.text) }),
     meta: shownFields(meta, CELL),
     changes: changes.length,

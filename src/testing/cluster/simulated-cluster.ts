@@ -164,7 +164,13 @@ export class SimulatedCluster<M extends StateMachine> {
     if (server.node !== undefined) return;
     const { create, snapshotEvery = 20, broken } = this.#options;
     const node = new RaftNode({
-      ...{ name, disk: server.disk, scheduler: this.#scheduler, random: this.#random, snapshotEvery, broken, create },
+      name,
+      disk: server.disk,
+      scheduler: this.#scheduler,
+      random: this.#random,
+      snapshotEvery,
+      broken,
+      create,
       peers: this.names.filter((other) => other !== name),
       send: (to, message) => this.#network.send(name, to, message),
       elected: (term) => this.#checks.onElected(name, term),

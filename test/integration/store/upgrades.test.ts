@@ -68,7 +68,9 @@ describe('a read-only store', () => {
     await fill('read', 3);
     const log = fileLog({ dir: join(processes.dir, 'read') });
     const move = upgrade({
-      ...{ name: 'move', from: { customers: oldCustomers }, to: { addresses } },
+      name: 'move',
+      from: { customers: oldCustomers },
+      to: { addresses },
       run: (old, tx) => {
         for (const { id, street } of old.customers.scan()) tx.addresses.insert({ id, customer: id, street });
       },

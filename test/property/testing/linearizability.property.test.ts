@@ -93,7 +93,10 @@ describe('the linearizability checker', () => {
 
   it('finds stale reads, lost writes and repeated operations', () => {
     const operation = (called: number, returned: number, what: Input, output: number): RegisterOperation => ({
-      ...{ called, returned, input: what, output },
+      called,
+      returned,
+      input: what,
+      output,
     });
     const stale = [operation(1, 2, { set: 1 }, 1), operation(3, 4, { get: true }, 0)];
     expect(linearizable(stale, register)).toEqual({ about: undefined, explained: [stale[0]], unexplained: stale[1] });

@@ -14,12 +14,11 @@ describe('an account', () => {
   it('accepts or rejects each command depending on its state', () => {
     given([]).when({ do: 'open', owner: 'Ada' }).then(opened);
     given([opened]).when({ do: 'open', owner: 'Ada' }).thenThrows('already exists');
-    given([opened])
-      .when({ do: 'deposit', cents: 5 })
-      .then(deposited(5))
-      .thenState({
-        ...{ status: 'open', owner: 'Ada', cents: 5 },
-      });
+    given([opened]).when({ do: 'deposit', cents: 5 }).then(deposited(5)).thenState({
+      status: 'open',
+      owner: 'Ada',
+      cents: 5,
+    });
     given([opened, deposited(5)])
       .when({ do: 'withdraw', cents: 6 })
       .thenThrows('the balance is 5');

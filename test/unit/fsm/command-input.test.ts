@@ -93,12 +93,16 @@ describe('nodes with old and new versions of a command', () => {
   const create = {
     old: (codec = json) =>
       createFsm({
-        ...{ tables, codec, lineage: 'cluster' },
+        tables,
+        codec,
+        lineage: 'cluster',
         commands: { put: command(V1, (tx, { name }) => tx.rows.put({ id: name, n: tx.nextId('n') }).n) },
       }),
     current: (codec = json) =>
       createFsm({
-        ...{ tables, codec, lineage: 'cluster' },
+        tables,
+        codec,
+        lineage: 'cluster',
         commands: {
           put: command(
             t.strict({ id: t.string, by: t.number }),

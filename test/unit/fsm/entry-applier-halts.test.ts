@@ -31,7 +31,8 @@ describe('a stack overflow', () => {
     (mode) => {
       const fsm = make(mode);
       const entry = (index: number, n: number): Entry => ({
-        ...{ index, term: 1 },
+        index,
+        term: 1,
         data: fsm.encode('put', { id: 'a', n }, { at: 0 }),
       });
       fsm.apply(entry(1, 5));

@@ -49,7 +49,12 @@ describe('a state machine', () => {
     const fsm = machine();
     const answers = applyAll(fsm);
     expect(answers.map(({ status }) => status)).toEqual([
-      ...['accepted', 'accepted', 'rejected', 'accepted', 'rejected', 'accepted'],
+      'accepted',
+      'accepted',
+      'rejected',
+      'accepted',
+      'rejected',
+      'accepted',
     ]);
     expect(answers.at(-1)).toMatchObject({ offset: 6, value: 0 });
     const kinds = [4, 5, 6].map((offset) => fsm.store.batch(offset).changes.map(({ key, kind }) => `${kind} ${key}`));

@@ -9,7 +9,10 @@ const Row = t.strict({ id: t.string, n: t.number });
 describe('a projection that was removed from the code', () => {
   const doubled = () =>
     projection({
-      ...{ name: 'doubled', version: 1, from: 'rows' as const, sources: tables },
+      name: 'doubled',
+      version: 1,
+      from: 'rows' as const,
+      sources: tables,
       tables: { doubled: table(Row, { primaryKey: 'id' }) },
       on: {
         changes: { rows: (tx, { key, after }) => after && tx.doubled.put({ id: key, n: after.n * 2 }) },
@@ -31,7 +34,10 @@ describe('a projection that was removed from the code', () => {
   ])('has no rows in the state after a restore by code with %s', async (_what, names) => {
     const projections = names.map((name) =>
       projection({
-        ...{ name, version: 1, from: 'rows' as const, sources: tables },
+        name,
+        version: 1,
+        from: 'rows' as const,
+        sources: tables,
         tables: { [name]: table(Row, { primaryKey: 'id' }) },
         on: { changes: { rows: () => {} } },
       }),

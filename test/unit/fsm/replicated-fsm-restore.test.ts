@@ -139,7 +139,10 @@ describe('a snapshot with other projections', () => {
   /** A projection with the number of each row, multiplied. */
   const times = (version: number, by: number, name = 'sums', from: 'rows' | 'log' = 'rows') =>
     projection({
-      ...{ name, version, from, sources: tables },
+      name,
+      version,
+      from,
+      sources: tables,
       tables: { [name]: table(Sum, { primaryKey: 'id', indexes: { byN: { on: ['n'], unique: true } } }) },
       on: {
         changes: {
@@ -196,7 +199,10 @@ describe('a snapshot with other projections', () => {
 
   it('also rebuilds projections that depend on rebuilt ones', async () => {
     const dependent = projection({
-      ...{ name: 'dependent', version: 1, from: 'rows' as const, sources: { sums: table(Sum, { primaryKey: 'id' }) } },
+      name: 'dependent',
+      version: 1,
+      from: 'rows' as const,
+      sources: { sums: table(Sum, { primaryKey: 'id' }) },
       tables: { dependent: table(Sum, { primaryKey: 'id' }) },
       on: { changes: { sums: (tx, { key, after }) => after && tx.dependent.put({ id: key, n: after.n + 1 }) } },
     });
@@ -215,7 +221,10 @@ describe('a snapshot with other projections', () => {
 
   it('is rejected, and changes nothing, if the fold of a projection fails', async () => {
     const failing = projection({
-      ...{ name: 'fails', version: 1, from: 'rows' as const, sources: tables },
+      name: 'fails',
+      version: 1,
+      from: 'rows' as const,
+      sources: tables,
       tables: { fails: table(Sum, { primaryKey: 'id' }) },
       on: {
         changes: {

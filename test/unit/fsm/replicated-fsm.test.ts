@@ -12,7 +12,8 @@ afterEach(() => expect(errors.splice(0)).toEqual([]));
 
 /** An entry that puts a row with its index as id. */
 const entryAt = (fsm: RowMachine, index: number) => ({
-  ...{ index, term: 1 },
+  index,
+  term: 1,
   data: fsm.encode('put', { id: `r${index}`, n: index }, { at: index }),
 });
 

@@ -327,7 +327,10 @@ describe('a restore with a lineage function', () => {
 describe('a restore of a snapshot without the projections of the store', () => {
   const sums = (version: number, by: number) =>
     projection({
-      ...{ name: 'sums', version, from: 'rows' as const, sources: tables },
+      name: 'sums',
+      version,
+      from: 'rows' as const,
+      sources: tables,
       tables: { sums: table(Item, { primaryKey: 'id' }) },
       on: { changes: { items: (tx, { key, after }) => after && tx.sums.put({ id: key, n: after.n * by }) } },
     });

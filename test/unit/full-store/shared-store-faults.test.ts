@@ -31,8 +31,11 @@ async function start(medium: BlockMedium, writers: 'one' | 'many', faults: Block
     },
   });
   const log = sharedLog(() => Promise.resolve(mortal), {
-    ...{ name: 'test', writers, takeoverMs: 60 },
-    ...{ keep: { batches: 50 }, snapshotEvery: { batches: 30 } },
+    name: 'test',
+    writers,
+    takeoverMs: 60,
+    keep: { batches: 50 },
+    snapshotEvery: { batches: 30 },
   });
   const store = await openStore({
     tables,

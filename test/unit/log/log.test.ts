@@ -11,7 +11,11 @@ import { errorOf } from '../../support/thrown-errors.js';
 /** Tests that every implementation of `Log` has to pass. `make` returns an empty log. */
 function logContract(name: string, make: (lineage: string) => Log): void {
   const batch = (offset: number, at = offset * 10): AnyBatch => ({
-    ...{ offset, at, id: offset % 2 === 0 ? `id${offset}` : undefined, meta: { actor: `a${offset}` }, events: [] },
+    offset,
+    at,
+    id: offset % 2 === 0 ? `id${offset}` : undefined,
+    meta: { actor: `a${offset}` },
+    events: [],
     changes: [
       { table: 'items', key: `k${offset}`, kind: 'insert', before: undefined, after: { id: `k${offset}`, n: offset } },
     ],

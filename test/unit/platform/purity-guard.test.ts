@@ -176,7 +176,9 @@ function storeWith(at: () => number, options: object = {}) {
     ...options,
     projections: [
       projection({
-        ...{ name: 'seen', sources: { orders }, tables: { seen } },
+        name: 'seen',
+        sources: { orders },
+        tables: { seen },
         on: { changes: { orders: (tx, { after }) => void tx.seen.put({ id: after!.id, at: at() }) } },
       }),
     ],

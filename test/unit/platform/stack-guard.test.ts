@@ -225,7 +225,8 @@ describe('a command near the stack limit', () => {
       },
     });
     const entry = (index: number, name: 'put' | 'deep') => ({
-      ...{ index, term: 1 },
+      index,
+      term: 1,
       data: fsm.encode(name, { i: index }, { at: 0 }),
     });
     fsm.apply(entry(1, 'put'));

@@ -330,7 +330,10 @@ describe('open views', () => {
     const rows = Array.from(db.debts.scan(), ({ id, sum }) => id + sum);
     const found = ids.map((id) => db.debts.find('byLender', `${model.get(id)}`)?.id);
     expect([db.debts.size, db.debts.count(), by('bySum', false), by('bySum', true), rows, found]).toEqual([
-      ...[model.size, model.size, ids, ids.toReversed()],
+      model.size,
+      model.size,
+      ids,
+      ids.toReversed(),
       ids.toSorted().map((id) => `${id}${model.get(id)}`),
       ids,
     ]);

@@ -73,7 +73,8 @@ describe('fsm.applyBatch', () => {
     fsm.store.changes().subscribe(({ meta }) => notifications.push((meta as { index: number }).index));
     queryRuns = 0;
     const entry = (index: number) => ({
-      ...{ index, term: 1 },
+      index,
+      term: 1,
       data: fsm.encode('put', { id: `r${index}`, n: index }, { at: index }),
     });
     expect(fsm.applyBatch([1, 2, 3, 5, 8].map(entry)).map(({ status }) => status)).toEqual(Array(5).fill('accepted'));

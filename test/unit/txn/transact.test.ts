@@ -61,7 +61,10 @@ describe('transact with expect', () => {
     const indexed = await store.addIndex('items', 'byRoot', { by: ({ n }) => [Math.sqrt(n)] });
     const query = (db: ViewOf<typeof indexed>) => db.items.count('byRoot');
     expect(errorOf(() => indexed.transact(mustNotRun, { expect: { query, since: 0 } }))).toMatchObject({
-      ...{ code: 'Conflict', table: 'items', key: ['a'], offset: 1 },
+      code: 'Conflict',
+      table: 'items',
+      key: ['a'],
+      offset: 1,
     });
   });
 });

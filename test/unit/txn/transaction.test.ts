@@ -40,7 +40,11 @@ describe('a transaction', () => {
     const { result, ...logged } = batch;
     expect(result).toBe('done');
     expect(logged).toEqual({
-      ...{ offset: 2, at: 1000, id: 'once', meta: { actor: 'ada' }, events: [] },
+      offset: 2,
+      at: 1000,
+      id: 'once',
+      meta: { actor: 'ada' },
+      events: [],
       changes: [
         { table: 'accounts', key: 'a', kind: 'update', before, after },
         { table: 'lines', key: ['b', 1], kind: 'insert', before: undefined, after: { book: 'b', no: 1, text: '' } },
@@ -280,7 +284,8 @@ describe('a failed statement', () => {
       return [n];
     };
     const items = table(t.strict({ id: t.string, n: t.number, m: t.number }), {
-      ...{ primaryKey: 'id', indexes: { byM: { on: ['m'], unique: true }, byN: { by } } },
+      primaryKey: 'id',
+      indexes: { byM: { on: ['m'], unique: true }, byN: { by } },
     });
     const store = createStore({ tables: { items } });
     store.transact((tx) => {

@@ -75,8 +75,23 @@ it('is the user that its certificate names', async () => {
   const create = (user: string) => {
     const [keyFile, certFile] = [join(dir, `${user}.key`), join(dir, `${user}.pem`)];
     const args = [
-      ...['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-days', '2'],
-      ...['-subj', `/CN=${user}`, '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', keyFile, '-out', certFile],
+      'req',
+      '-x509',
+      '-newkey',
+      'ec',
+      '-pkeyopt',
+      'ec_paramgen_curve:prime256v1',
+      '-nodes',
+      '-days',
+      '2',
+      '-subj',
+      `/CN=${user}`,
+      '-addext',
+      'subjectAltName=IP:127.0.0.1',
+      '-keyout',
+      keyFile,
+      '-out',
+      certFile,
     ];
     execFileSync('openssl', args, { stdio: 'pipe' });
     return { keyFile, certFile, key: readFileSync(keyFile, 'utf8'), cert: readFileSync(certFile, 'utf8') };
@@ -86,7 +101,8 @@ it('is the user that its certificate names', async () => {
   writeFileSync(trusted, node.cert + root.cert);
   const strictly = ['--auto-tls=false', '--client-cert-auth', '--trusted-ca-file', trusted];
   const strict = await DatabaseCluster.start('etcd', {
-    ...{ isSecure: true, args: [...strictly, '--cert-file', node.certFile, '--key-file', node.keyFile] },
+    isSecure: true,
+    args: [...strictly, '--cert-file', node.certFile, '--key-file', node.keyFile],
   });
   onTestFinished(() => strict.stop());
   const tls = { ca: node.cert, cert: root.cert, key: root.key };

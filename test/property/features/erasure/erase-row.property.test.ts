@@ -21,7 +21,11 @@ const people = table(Person, { primaryKey: 'id', indexes: { byEmail: ['email'] }
 const events = { Greeted: t.strict({ to: t.string, words: t.array(t.string) }) };
 const contacts = table(t.strict({ id: t.string, lines: t.array(t.string) }), { primaryKey: 'id' });
 const copies = projection({
-  ...{ name: 'copies', version: 1, sources: { people }, events, tables: { contacts } },
+  name: 'copies',
+  version: 1,
+  sources: { people },
+  events,
+  tables: { contacts },
   on: {
     changes: {
       people: (tx, { key, after }) => {

@@ -134,7 +134,10 @@ class Model {
     this.#store.with((tx) => {
       const data = Array.from({ length: added }, () => tx.emit('Named', { name }, { stream: name }).data);
       const uncommitted = data.map((one, i) => ({
-        ...{ offset: Infinity, stream: name, position: all.length + 1 + i, data: one },
+        offset: Infinity,
+        stream: name,
+        position: all.length + 1 + i,
+        data: one,
       }));
       const inTransaction = tx.stream(name);
       expect(inTransaction.head).toBe(all.length + added);

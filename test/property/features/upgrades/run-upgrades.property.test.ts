@@ -55,7 +55,9 @@ it('an upgrade has the same result whenever it is interrupted', async () => {
         let calls = 0;
         const left = [...faults];
         const move = upgrade({
-          ...{ name: 'tags', from: { people: oldPeople }, to: tables },
+          name: 'tags',
+          from: { people: oldPeople },
+          to: tables,
           ...(portionRows !== undefined && { portions: { of: 'people', rows: portionRows } }),
           run(old, tx, portion) {
             for (const { id, name, tags: own } of portionRows === undefined ? old.people.scan() : portion) {

@@ -58,8 +58,13 @@ type Settings = typeof settings extends fc.Arbitrary<infer A> ? A : never;
 
 const openStore = ({ storeKeeps, history }: Settings, onError: (error: unknown) => void) =>
   createStore({
-    ...{ tables: base, events, projections: [totals()] as const, stateHash: true, onError },
-    ...{ keep: { batches: storeKeeps }, history: { batches: history, checkpointEvery: 2 } },
+    tables: base,
+    events,
+    projections: [totals()] as const,
+    stateHash: true,
+    onError,
+    keep: { batches: storeKeeps },
+    history: { batches: history, checkpointEvery: 2 },
   });
 type Store = ReturnType<typeof openStore>;
 type Follower = Awaited<ReturnType<Store['project']>>;

@@ -17,7 +17,11 @@ const events = { Opened: t.strict({ id: t.string }) };
 const derived = { doubled: table(Account, { primaryKey: 'id' }) };
 const projections = [
   projection({
-    ...{ name: 'doubled', version: 1, from: 'rows' as const, sources: tables, tables: derived },
+    name: 'doubled',
+    version: 1,
+    from: 'rows' as const,
+    sources: tables,
+    tables: derived,
     on: {
       changes: {
         accounts: (tx, { key, after }) =>

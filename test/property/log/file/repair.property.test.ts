@@ -33,14 +33,12 @@ type Damage = typeof damage extends fc.Arbitrary<infer A> ? A : never;
 
 /** The first repair ends when only a snapshot older than the log is left to be set aside. */
 const interrupted: Damage = {
-  ...{
-    sizes: [2, 1],
-    snapshots: [2, 1],
-    isClosed: false,
-    damagedEntries: [1],
-    damagedSnapshots: [],
-    missing: undefined,
-  },
+  sizes: [2, 1],
+  snapshots: [2, 1],
+  isClosed: false,
+  damagedEntries: [1],
+  damagedSnapshots: [],
+  missing: undefined,
   crash: { at: 58, isPower: false },
 };
 

@@ -25,7 +25,8 @@ async function testLog(seed: number): Promise<void> {
   const fsync: FileLogOptions['fsync'] = random.pick(['always', 'always', 'never', { everyMs: 1 }]);
   let disk = new SimulatedDisk();
   const simulation = new FileLogSimulation(disk, {
-    ...{ fsync, isSync: random.bool(0.4) },
+    fsync,
+    isSync: random.bool(0.4),
     segmentBytes: random.pick([400, 600, 2000]),
   });
   for (let restart = 0; restart < 6; restart++) {

@@ -4,7 +4,12 @@ import { report } from '../../../../bench/peers/report.js';
 import { Results, type Sample } from '../../../../bench/peers/results.js';
 
 const sample = (peer: string, round: number, figures: Partial<Sample> = {}): Sample => ({
-  ...{ peer, round, rows: 10, ns: {}, checks: {}, bytes: {} },
+  peer,
+  round,
+  rows: 10,
+  ns: {},
+  checks: {},
+  bytes: {},
   ...figures,
 });
 

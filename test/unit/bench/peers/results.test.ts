@@ -3,7 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { Results, type Sample } from '../../../../bench/peers/results.js';
 
 const sample = (peer: string, round: number, figures: Partial<Sample> = {}): Sample => ({
-  ...{ peer, round, rows: 10, ns: {}, checks: {}, bytes: {} },
+  peer,
+  round,
+  rows: 10,
+  ns: {},
+  checks: {},
+  bytes: {},
   ...figures,
 });
 

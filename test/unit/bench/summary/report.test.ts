@@ -5,7 +5,12 @@ import { linesOf, type Line } from '../../../../bench/summary/lines.js';
 import { report, type Samples } from '../../../../bench/summary/report.js';
 
 const line = (changes: Partial<Line> = {}): Line => ({
-  ...{ name: 'load', work: 'load', group: 'few', time: 'W1', than: 'go-memdb', goal: 6 },
+  name: 'load',
+  work: 'load',
+  group: 'few',
+  time: 'W1',
+  than: 'go-memdb',
+  goal: 6,
   ...changes,
 });
 const { than: _, ...timed } = line({ name: 'live', work: 'write', group: 'live', time: 'ms', goal: 10 });
@@ -30,10 +35,7 @@ describe('the table of npm run bench', () => {
     ['missed', '8 [5.3, 9]', [8, 9, 5.3, 8, 8, 8]],
     ['too few rounds', '8 [8, 8]', [8, 8]],
   ])('says that a goal of 6 is %s for %s', (verdict, result, times) => {
-    expect(cellsOf(line(), rounds(times))).toEqual([
-      ...['load', 'go-memdb', result, '6', verdict],
-      String(times.length),
-    ]);
+    expect(cellsOf(line(), rounds(times))).toEqual(['load', 'go-memdb', result, '6', verdict, String(times.length)]);
   });
 
   it.each([

@@ -103,8 +103,15 @@ const Row = t.strict({
   tree: Tree,
 });
 const row = {
-  ...{ id: 'a', list: [[1, 2], []], map: { k: ['v'] }, blob: Uint8Array.of(1, 2, 3), when: new Date(5), big: 7n },
-  ...{ either: 'e', any: { x: [1] }, tree: { all: [{ all: [] }] } },
+  id: 'a',
+  list: [[1, 2], []],
+  map: { k: ['v'] },
+  blob: Uint8Array.of(1, 2, 3),
+  when: new Date(5),
+  big: 7n,
+  either: 'e',
+  any: { x: [1] },
+  tree: { all: [{ all: [] }] },
 };
 
 /** Changes the blocks of a snapshot and updates its checksum. */

@@ -72,7 +72,9 @@ describe('an invalid range', () => {
   it('is one with more parts than the key, if the index has keys of fixed length', () => {
     const db = open().now();
     expect(errorOf(() => db.items.scan('fields', { prefix: ['x', 1, 2] as never }))).toMatchObject({
-      ...{ code: 'RangeInvalid', table: 'items', index: 'fields' },
+      code: 'RangeInvalid',
+      table: 'items',
+      index: 'fields',
     });
     expect(errorOf(() => db.pairs.scan({ lte: ['x', 1, 2] as never })).code).toBe('RangeInvalid');
     expect(errorOf(() => db.items.scan({ gt: ['a', 'b'] as never })).code).toBe('RangeInvalid');

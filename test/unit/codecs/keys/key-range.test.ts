@@ -41,26 +41,33 @@ function orderTo(bound: Key): readonly number[] {
 }
 
 const bounds = [
-  ...[[], ...XS.map((x) => [x]), ['aa']],
-  ...[
-    [null, ''],
-    ['', 'b'],
-    ['a', ''],
-    ['a', 'a'],
-    ['a', 'b\u{1f600}'],
-    ['ab', 'zz'],
-    ['b', 'c\0'],
-  ],
+  [],
+  ...XS.map((x) => [x]),
+  ['aa'],
+  [null, ''],
+  ['', 'b'],
+  ['a', ''],
+  ['a', 'a'],
+  ['a', 'b\u{1f600}'],
+  ['ab', 'zz'],
+  ['b', 'c\0'],
 ] as unknown as readonly Pair[];
 const stringPrefixes = [
-  ...[[''], ['a'], ['ab'], ['b'], ['q'], ['', ''], [null, 'b'], ['a', ''], ['a', 'a'], ['a', 'aé']],
-  ...[
-    ['a', 'b\u{1f600}'],
-    ['a', 'b\u{1f601}'],
-    ['a', 'b\u{10ffff}'],
-    ['b', 'c\0'],
-    ['b', 'b'],
-  ],
+  [''],
+  ['a'],
+  ['ab'],
+  ['b'],
+  ['q'],
+  ['', ''],
+  [null, 'b'],
+  ['a', ''],
+  ['a', 'a'],
+  ['a', 'aé'],
+  ['a', 'b\u{1f600}'],
+  ['a', 'b\u{1f601}'],
+  ['a', 'b\u{10ffff}'],
+  ['b', 'c\0'],
+  ['b', 'b'],
 ] as unknown as readonly Pair[];
 
 const lowerBounds: readonly Bounds[] = [{}, ...bounds.flatMap((bound): Bounds[] => [{ gt: bound }, { gte: bound }])];

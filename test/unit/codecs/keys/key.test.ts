@@ -12,28 +12,43 @@ const mixed = table(t.strict({ k: AnyPart, v: AnyPart, i: t.number }), {
 
 describe('the order of keys', () => {
   const PARTS: readonly KeyPart[] = [
-    ...[null, false, true, -Infinity, -(2 ** 53), -1.5, -5e-324, 0, 5e-324, 0.1, 1, 2 ** 53, Infinity],
-    ...[-(2n ** 70n), -1n, 0n, 1n, 2n ** 60n, 2n ** 60n + 1n],
+    null,
+    false,
+    true,
+    -Infinity,
+    -(2 ** 53),
+    -1.5,
+    -5e-324,
+    0,
+    5e-324,
+    0.1,
+    1,
+    2 ** 53,
+    Infinity,
+    -(2n ** 70n),
+    -1n,
+    0n,
+    1n,
+    2n ** 60n,
+    2n ** 60n + 1n,
     ...[-8.64e15, -1, 0, 1, 8.64e15].map((time) => new Date(time)),
-    ...[
-      '',
-      '\0',
-      '\0\0',
-      ' ',
-      'a',
-      'a\0',
-      'aa',
-      'abcdef',
-      'abcdefg',
-      'abcdefh',
-      'é',
-      '\ud7ff',
-      '\ue000',
-      '\uffff',
-      '\u{10000}',
-      '\u{1f600}',
-      '\u{10ffff}',
-    ],
+    '',
+    '\0',
+    '\0\0',
+    ' ',
+    'a',
+    'a\0',
+    'aa',
+    'abcdef',
+    'abcdefg',
+    'abcdefh',
+    'é',
+    '\ud7ff',
+    '\ue000',
+    '\uffff',
+    '\u{10000}',
+    '\u{1f600}',
+    '\u{10ffff}',
   ];
   const store = createStore({ tables: { mixed } });
   store.transact((tx) => {
@@ -162,7 +177,9 @@ describe('a key', () => {
     for (const call of calls) {
       const error = errorOf(call);
       expect([error.code, error.table, error.message.length < 400], String(call)).toEqual([
-        ...['KeyInvalid', expect.stringMatching('items|pairs|mixed'), true],
+        'KeyInvalid',
+        expect.stringMatching('items|pairs|mixed'),
+        true,
       ]);
     }
     const insert = () => store.transact((tx) => tx.mixed.insert({ k: key, v: 1, i: 1 }));

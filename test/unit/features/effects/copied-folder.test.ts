@@ -12,7 +12,10 @@ const errors: unknown[] = [];
 
 const openIn = (dir: string, handler: Handler) =>
   openStore({
-    ...{ tables, events, log: fileLog({ dir }), onError: (error: unknown) => void errors.push(error) },
+    tables,
+    events,
+    log: fileLog({ dir }),
+    onError: (error: unknown) => void errors.push(error),
     effects: [mailsTo(handler, { retry: { firstMs: 1e6, maxMs: 1e6 } })],
   });
 

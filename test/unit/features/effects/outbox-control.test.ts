@@ -184,7 +184,10 @@ describe('an effect after a restore', () => {
     const { snapshot } = await restored(never);
     const calls: string[] = [];
     const store = createStore({
-      ...{ tables, events, snapshot, effects: [mailsTo((id) => void calls.push(id))] },
+      tables,
+      events,
+      snapshot,
+      effects: [mailsTo((id) => void calls.push(id))],
       onError: () => void store.effects.resume('mails', { from: 'earliest' }),
     });
     await settle();
@@ -203,7 +206,9 @@ describe('an effect after a restore', () => {
     const { snapshot } = await restored(never);
     const signals: AbortSignal[] = [];
     const store = createStore({
-      ...{ tables, events, onError },
+      tables,
+      events,
+      onError,
       effects: [
         mailsTo((id, context) => {
           signals.push(context.signal);
@@ -269,7 +274,9 @@ describe('a delivery whose event type has changed', () => {
   ])('%s', async (_, types, type, expected) => {
     for (const codec of [undefined, avro]) {
       const before = createStore({
-        ...{ tables, events: { Opened: Data }, ...(codec && { codec }) },
+        tables,
+        events: { Opened: Data },
+        ...(codec && { codec }),
         effects: [
           effects({ name: 'mails', events: { Opened: Data }, on: { Opened: () => new Promise(() => undefined) } }),
         ],
@@ -279,7 +286,11 @@ describe('a delivery whose event type has changed', () => {
       const found: unknown[] = [];
       const on = { [type]: (given: { readonly data: unknown }) => void found.push(given.data) };
       const after = createStore({
-        ...{ tables, events: types, snapshot, lineage: before.lineage, ...(codec && { codec }) },
+        tables,
+        events: types,
+        snapshot,
+        lineage: before.lineage,
+        ...(codec && { codec }),
         effects: [effects({ name: 'mails', events: types, on })],
       });
       await after.effects.idle();
@@ -293,7 +304,11 @@ describe('a delivery whose event type has changed', () => {
     const snapshot = await readSnapshot(await before.snapshot().toBytes());
     const types = { Closed: events.Closed };
     const after = createStore({
-      ...{ tables, events: types, snapshot, lineage: before.lineage, onError },
+      tables,
+      events: types,
+      snapshot,
+      lineage: before.lineage,
+      onError,
       effects: [effects({ name: 'mails', events: types, on: { Closed: () => expect.fail('it ran') } })],
     });
     await after.effects.idle();

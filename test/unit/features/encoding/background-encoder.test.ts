@@ -90,7 +90,10 @@ describe('encoded batches', () => {
     for (let i = 0n; i < 5000n; i++) wider.transact((tx) => tx.more.put({ k: i % 9n }));
     await idle();
     expect(wider.batch(3001).changes[0]).toStrictEqual({
-      ...{ table: 'more', key: 0n, kind: 'insert', before: undefined },
+      table: 'more',
+      key: 0n,
+      kind: 'insert',
+      before: undefined,
       after: { k: 0n },
     });
     expect(wider.batch(1).changes[0]!.table).toBe('items');

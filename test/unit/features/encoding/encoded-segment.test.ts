@@ -8,7 +8,12 @@ import { batchFormat } from '../../../../src/log/format/batch-schema.js';
 const { encoder, decoder, schema } = batchFormat(json, { tables: [], events: undefined });
 
 const batchAt = (offset: number): AnyBatch => ({
-  ...{ offset, at: offset, id: `b${offset}`, meta: { actor: `a${offset}` }, changes: [], events: [] },
+  offset,
+  at: offset,
+  id: `b${offset}`,
+  meta: { actor: `a${offset}` },
+  changes: [],
+  events: [],
 });
 
 /** The batches of the log, of which the newest four segments and the last, partial one remain objects. */

@@ -145,7 +145,10 @@ describe('a reader that follows the log', () => {
     await using store = await open();
     await fill(store);
     await using reader = await openStore({
-      ...{ ...definitions, log: logOf(), readOnly: true, onError: (error: unknown) => errors.push(error) },
+      ...definitions,
+      log: logOf(),
+      readOnly: true,
+      onError: (error: unknown) => errors.push(error),
     });
     const seen: number[] = [];
     reader.changes({ from: 1 }).subscribe(({ offset }) => seen.push(offset));
@@ -226,7 +229,8 @@ describe('batches of an older definition', () => {
   it('lose values under the former names of tables and fields', async () => {
     await write();
     const users = table(t.strict({ id: t.string, email: t.string }), {
-      ...{ ...options, fields: { email: { aliases: ['mail'] } } },
+      ...options,
+      fields: { email: { aliases: ['mail'] } },
     });
     const store = await openStore({ tables: { users }, log: logOf() });
     await store.erase(target, { fields: { email: 'gone' } });

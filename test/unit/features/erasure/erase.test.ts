@@ -75,7 +75,11 @@ describe('erasing fields of a row', () => {
     const view = store.now();
     await store.erase({ table: 'customers', key: 'c1' }, { fields: { email: 'gone@example.org' } });
     expect(store.now().customers.get('c1')).toEqual({
-      ...{ id: 'c1', name: 'Ada', email: 'gone@example.org', status: 'active', phone: '555-0100' },
+      id: 'c1',
+      name: 'Ada',
+      email: 'gone@example.org',
+      status: 'active',
+      phone: '555-0100',
     });
     for (const offset of [1, 2, 3]) {
       const past = store.asOf(offset);
@@ -103,7 +107,8 @@ describe('erasing fields of a row', () => {
     expect(mail).toEqual({
       type: 'MailSent',
       data: { to: 'gone@example.org', text: 'Dear Ada, <gone@example.org> is confirmed' },
-      ...{ stream: undefined, position: undefined },
+      stream: undefined,
+      position: undefined,
     });
     expect(other).toMatchObject({ data: { to: `x${ada}` }, stream: 'mails', position: 1 });
     expect(counted).toMatchObject({ data: { status: 'active' } });
@@ -311,7 +316,9 @@ describe('a store from which values are erased', () => {
     const sent: unknown[] = [];
     let isDown = true;
     const mail = effects({
-      ...{ name: 'mail', events, retry: { firstMs: 1, maxMs: 1 } },
+      name: 'mail',
+      events,
+      retry: { firstMs: 1, maxMs: 1 },
       on: {
         MailSent: ({ data }) => {
           if (isDown) throw new Error('the mail server is down');

@@ -50,7 +50,11 @@ describe('the texts that an erasure searches for', () => {
     const Voted = t.strict({ votes: t.record(t.string, t.Int), total: t.Int });
     const votes = table(t.strict({ id: t.Int, by: t.record(t.string, t.Int) }), { primaryKey: 'id' });
     const counted = projection({
-      ...{ name: 'counted', version: 1, sources: {}, events: { Voted }, tables: { votes } },
+      name: 'counted',
+      version: 1,
+      sources: {},
+      events: { Voted },
+      tables: { votes },
       on: { Voted: (tx, { data }, { offset }) => void tx.votes.insert({ id: offset, by: data.votes }) },
     });
     const store = createStore({ tables, events: { Voted }, projections: [counted] });
@@ -67,7 +71,9 @@ it('what effects have to do is not lost if its key has an old text', async () =>
   const handled: unknown[] = [];
   let isDown = true;
   const provider = effects({
-    ...{ name: 'provider', events: { Paid }, retry: { firstMs: 1 } },
+    name: 'provider',
+    events: { Paid },
+    retry: { firstMs: 1 },
     on: {
       Paid: ({ data }) => {
         if (isDown) throw new Error('down');

@@ -52,7 +52,8 @@ describe('decideOn', () => {
     expect(both.result).toMatchObject({ state: 7, position: 4 });
     expect(both.events.map(({ type }) => type)).toEqual(['Reset', 'Added']);
     expect(store.transact((tx) => decideOn(tx, 's', capped, 'nothing'))).toMatchObject({
-      ...{ appended: false, result: { events: [], state: 7, position: 4 } },
+      appended: false,
+      result: { events: [], state: 7, position: 4 },
     });
   });
 

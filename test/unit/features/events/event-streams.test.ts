@@ -70,7 +70,11 @@ describe('a stream of events', () => {
     expect(errorOf(() => reading.next())).toMatchObject({ code: 'OffsetCompacted', requested: 2, floor: 3, head: 2 });
     const found = store.stream('s');
     expect(errorOf(() => found.read())).toMatchObject({
-      ...{ code: 'OffsetCompacted', stream: 's', requested: 1, floor: 3, head: 4 },
+      code: 'OffsetCompacted',
+      stream: 's',
+      requested: 1,
+      floor: 3,
+      head: 4,
     });
     expect(data(found.read({ from: found.floor }))).toEqual([{ n: 3 }, { n: 4 }]);
     expect(data(found.read({ reverse: true, limit: 2 }))).toEqual([{ n: 4 }, { n: 3 }]);

@@ -16,7 +16,11 @@ const totalsTable = table(Total, { primaryKey: 'customer' });
 /** Counts the orders of each customer. */
 const totalsOf = (from: 'rows' | 'log' = 'log', version = 1) =>
   projection({
-    ...{ name: 'totals', version, from, sources: { orders }, tables: { totals: totalsTable } },
+    name: 'totals',
+    version,
+    from,
+    sources: { orders },
+    tables: { totals: totalsTable },
     on: {
       changes: {
         orders(tx, { before, after }) {
@@ -119,7 +123,10 @@ describe('a projection added to an existing log', () => {
     await first.close();
     const Count = t.strict({ who: t.string, sum: t.Int });
     const next = projection({
-      ...{ name: 'totals', version: 2, sources: { orders }, tables: { totals: table(Count, { primaryKey: 'who' }) } },
+      name: 'totals',
+      version: 2,
+      sources: { orders },
+      tables: { totals: table(Count, { primaryKey: 'who' }) },
       on: {
         changes: {
           orders(tx, { after }) {

@@ -208,7 +208,12 @@ describe('the cost of stats', () => {
     retention.versions.reset(engine.version, log.head);
     const reconstruction = { rangeCount: 0, checkpoints: { all: [], bytes: 0 } };
     const { tables: counted } = statsOf({
-      ...{ engine, log, retention, reconstruction, subscribers: new Subscribers(), writes: new WriteMetrics() },
+      engine,
+      log,
+      retention,
+      reconstruction,
+      subscribers: new Subscribers(),
+      writes: new WriteMetrics(),
       committer: { counts: new CommitCounts(), pendingBytes: 0 },
       liveQueries: { size: 0, runs: 0 },
       retained: new RetainedLog(log),

@@ -182,10 +182,15 @@ describe('an upgrade of a log', () => {
     const names: string[] = [];
     const reading = (options: object) =>
       openStore({
-        ...{ tables: to, log: medium.plan(), migrate: { customers: { 2: ({ id }: { id: string }) => ({ id }) } } },
+        tables: to,
+        log: medium.plan(),
+        migrate: { customers: { 2: ({ id }: { id: string }) => ({ id }) } },
         upgrades: [
           upgrade({
-            ...{ name: 'read', from: { customers: oldCustomers }, to, ...options },
+            name: 'read',
+            from: { customers: oldCustomers },
+            to,
+            ...options,
             run: (old) => void names.push(...Array.from(old.customers.scan(), ({ name }) => name)),
           }),
         ],
@@ -214,7 +219,10 @@ describe('an upgrade of a log', () => {
     };
     const names: (string | undefined)[] = [];
     const rename = upgrade({
-      ...{ name: 'users', from: { sessions: oldSessions }, to: newer, portions: { of: 'sessions', rows: 2 } },
+      name: 'users',
+      from: { sessions: oldSessions },
+      to: newer,
+      portions: { of: 'sessions', rows: 2 },
       run(_, tx, rows) {
         for (const { id, user } of rows) names.push(tx.sessions.update(id, { by: user }).by);
       },
@@ -239,9 +247,7 @@ describe('an upgrade of a log', () => {
       tables: { streets: table(t.strict({ street: t.string }), { primaryKey: 'street' }) },
       on: { changes: { addresses: (tx, { after }) => after && void tx.streets.put({ street: after.street }) } },
     });
-    const store = await openStore({
-      ...{ tables, log: medium.plan(), upgrades: [split().one], projections: [counted] },
-    });
+    const store = await openStore({ tables, log: medium.plan(), upgrades: [split().one], projections: [counted] });
     expect(store.now().streets.size).toBe(5);
     store.check();
     await store.close();
@@ -263,7 +269,7 @@ describe('an upgrade in portions', () => {
   it('changes nothing if the last portion, or a later upgrade, throws', async () => {
     const medium = await oldLog();
     const late = (name: string, run: () => undefined) =>
-      upgrade({ ...{ name, from: { customers: oldCustomers }, to: tables, portions }, run });
+      upgrade({ name, from: { customers: oldCustomers }, to: tables, portions, run });
     let calls = 0;
     const last = late('last', () => {
       if (++calls === 3) throw new Error('the last portion');
@@ -294,7 +300,10 @@ describe('an upgrade in portions', () => {
     const medium = await oldLog();
     let calls = 0;
     const failing = upgrade({
-      ...{ name: 'addresses', from: { customers: oldCustomers }, to: tables, portions },
+      name: 'addresses',
+      from: { customers: oldCustomers },
+      to: tables,
+      portions,
       run(old, tx, rows) {
         if (++calls === 6) medium.fault = 'lost';
         for (const { id, street } of rows) tx.addresses.insert({ customer: id, street });
@@ -324,7 +333,9 @@ describe('an upgrade in portions', () => {
     const ids: string[][] = [];
     const tolerant = upgrade({
       name: 'addresses',
-      ...{ from: { customers: loose }, to: tables, portions },
+      from: { customers: loose },
+      to: tables,
+      portions,
       run(_, tx, rows) {
         ids.push(rows.map(({ id }) => id));
         for (const { id, street = '' } of rows) tx.addresses.put({ customer: id, street });

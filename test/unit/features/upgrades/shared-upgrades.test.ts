@@ -15,7 +15,10 @@ const newer = { customers, addresses };
 
 const split = (act = () => {}) =>
   upgrade({
-    ...{ name: 'addresses', from: older, to: newer, portions: { of: 'customers', rows: 2 } },
+    name: 'addresses',
+    from: older,
+    to: newer,
+    portions: { of: 'customers', rows: 2 },
     run(_, tx, rows) {
       act();
       for (const { id, street = '' } of rows) tx.addresses.insert({ customer: id, street });

@@ -23,7 +23,10 @@ const noRetry: ProjectOptions = { retry: { times: 0 } };
 /** Totals whose `cents` come from `fold`. Batches for which it throws are parked. */
 const totalsBy = (fold: (id: string) => number, from: 'log' | 'rows' = 'log') =>
   projection({
-    ...{ name: 'totals', from, sources: base, tables: totalsTables },
+    name: 'totals',
+    from,
+    sources: base,
+    tables: totalsTables,
     on: {
       changes: {
         orders: (tx, { after }) => {
@@ -296,11 +299,18 @@ describe('a projection beside a store', () => {
   it.each(['log', 'rows'] as const)('cannot write to the store in a rebuild from %s', async (from) => {
     const version = (number: number, fold: (id: string) => void) =>
       projection({
-        ...{ name: 'totals', version: number, from, sources: base, tables: totalsTables },
+        name: 'totals',
+        version: number,
+        from,
+        sources: base,
+        tables: totalsTables,
         on: { changes: { orders: (_, { after }) => fold(after!.id) } },
       });
     const store = createStore({
-      ...{ tables: base, events, mode: 'production' as const, projections: [version(1, () => {})] },
+      tables: base,
+      events,
+      mode: 'production' as const,
+      projections: [version(1, () => {})],
     });
     for (let n = 1; n <= 3; n++) store.transact((tx) => void tx.orders.put({ id: `o${n}`, customer: 'c', cents: n }));
     const writing = version(2, () => void store.transact((tx) => tx.emit('Paid', { customer: 'c', cents: 1 })));

@@ -25,7 +25,10 @@ const quick = { retry: { times: 2, firstMs: 1 } };
 /** Copies each order. `fold` is called for each change, and makes it fail by throwing. */
 const copies = (fold: (id: string) => void, from: 'log' | 'rows' = 'rows') =>
   projection({
-    ...{ name: 'totals', from, sources: base, tables: totalsTables },
+    name: 'totals',
+    from,
+    sources: base,
+    tables: totalsTables,
     on: {
       changes: {
         orders(tx, { before, after }) {

@@ -64,7 +64,9 @@ describe('a projected store', () => {
     const { on: _, ...withoutFolds } = { ...totals(), on: undefined };
     await expect(follower.replay(2, withoutFolds as never)).rejects.toMatchObject({ code: 'DefinitionInvalid' });
     const corrected = projection({
-      ...{ name: 'totals', sources: base, tables: totalsTables },
+      name: 'totals',
+      sources: base,
+      tables: totalsTables,
       on: {
         changes: { orders: (tx, { after }) => void tx.totals.put({ customer: after!.customer, cents: 1, orders: 1 }) },
       },
@@ -86,7 +88,9 @@ describe('a projected store', () => {
     const store = make();
     let failures = 2;
     const flaky = projection({
-      ...{ name: 'totals', sources: base, tables: totalsTables },
+      name: 'totals',
+      sources: base,
+      tables: totalsTables,
       on: {
         changes: {
           orders(tx, { after }) {

@@ -199,7 +199,11 @@ describe('a store with synchronous transactions', () => {
     const machine = new Machine();
     const calls: string[] = [];
     const store = await openStore({
-      ...{ tables: { ...mailTables, sessions }, events: mailEvents, log: machine.log(), onError, clock: () => now },
+      tables: { ...mailTables, sessions },
+      events: mailEvents,
+      log: machine.log(),
+      onError,
+      clock: () => now,
       effects: [mailsTo((id) => void calls.push(id))],
       sync: true,
     });

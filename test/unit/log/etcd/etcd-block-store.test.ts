@@ -126,7 +126,8 @@ describe('a block store in etcd', () => {
     const store = open([`https://127.0.0.1:${(server.address() as AddressInfo).port}`]);
     allowOneAttempt();
     await expect(store.append(1, bytesOf('block'))).rejects.toMatchObject({
-      ...{ code: 'LogRefused', message: expect.stringContaining('does not use TLS') },
+      code: 'LogRefused',
+      message: expect.stringContaining('does not use TLS'),
     });
   });
 

@@ -19,9 +19,25 @@ async function written(): Promise<{ disk: SimulatedDisk; host: SimulatedHost }> 
 
 /** Names that are similar to those of a log. */
 const FOREIGN = [
-  ...['notes.txt', 'backup.avro', 'backup.avro.tmp', 'a.tmp', '.tmp', 'log-1.avro', 'log-1.avro.tmp', 'clean.bak'],
-  ...['log-0000000000000001.avro~', 'snapshot-0000000000000002.avro.old', 'lock', 'lock-1.bak', 'lock-x', 'begin.avro'],
-  ...['begin-12.avro', 'log-00000000000000001.avro', 'aside-me', 'CLEAN', 'xlog-0000000000000001.avro'],
+  'notes.txt',
+  'backup.avro',
+  'backup.avro.tmp',
+  'a.tmp',
+  '.tmp',
+  'log-1.avro',
+  'log-1.avro.tmp',
+  'clean.bak',
+  'log-0000000000000001.avro~',
+  'snapshot-0000000000000002.avro.old',
+  'lock',
+  'lock-1.bak',
+  'lock-x',
+  'begin.avro',
+  'begin-12.avro',
+  'log-00000000000000001.avro',
+  'aside-me',
+  'CLEAN',
+  'xlog-0000000000000001.avro',
 ];
 
 describe('other files in the folder of a log', () => {
@@ -46,8 +62,11 @@ describe('temporary files of a log', () => {
   it('are removed when the log is opened', async () => {
     const { disk, host } = await written();
     const temporary = [
-      ...['log-0000000000000009.avro.tmp', 'snapshot-0000000000000009.avro.tmp', 'clean.tmp'],
-      ...[`begin-${'a'.repeat(32)}.avro.tmp`, `lock-${'b'.repeat(32)}.tmp`],
+      'log-0000000000000009.avro.tmp',
+      'snapshot-0000000000000009.avro.tmp',
+      'clean.tmp',
+      `begin-${'a'.repeat(32)}.avro.tmp`,
+      `lock-${'b'.repeat(32)}.tmp`,
     ];
     for (const name of temporary) disk.replaceFile(`log/${name}`, text('incomplete'));
     await (await host.plan(disk).open()).close();

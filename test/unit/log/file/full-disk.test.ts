@@ -101,7 +101,9 @@ describe('an unreadable disk', () => {
         name === 'read' && path.endsWith('log-0000000000000001.avro') && ++reads === nth;
       disk.faults = (_, name, path) => (isIt(name, path) ? 'EIO' : undefined);
       await expect(host.plan(disk).open()).rejects.toMatchObject({
-        ...{ code: 'Damaged', file: 'log/log-0000000000000001.avro', byte: expect.any(Number) as number },
+        code: 'Damaged',
+        file: 'log/log-0000000000000001.avro',
+        byte: expect.any(Number) as number,
         cause: { code: 'EIO' },
       });
     }

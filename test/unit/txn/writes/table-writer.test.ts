@@ -74,8 +74,11 @@ describe('a row returned by the store', () => {
     indexes: { byWhen: ['when'], unique: { by: ({ when }) => [when], unique: true } },
   });
   const make = (id: string, ms: number) => ({
-    ...{ id, when: new Date(ms), blob: Uint8Array.of(1) },
-    ...{ list: ['p'], map: { one: { n: 1 } } },
+    id,
+    when: new Date(ms),
+    blob: Uint8Array.of(1),
+    list: ['p'],
+    map: { one: { n: 1 } },
   });
   const filled = () => {
     const store = createStore({ tables: { items } });
@@ -94,9 +97,22 @@ describe('a row returned by the store', () => {
     const [change] = batch.changes;
     const row = store.now().items.getOrThrow(['a', new Date(0)]);
     const objects = [
-      ...[result, row, row.list, row.map, row.map['one']],
-      ...[batch, batch.changes, change, change?.key, change?.before, change?.after],
-      ...[batch.meta, batch.meta['deep'], batch.events, batch.sequences, received[0]],
+      result,
+      row,
+      row.list,
+      row.map,
+      row.map['one'],
+      batch,
+      batch.changes,
+      change,
+      change?.key,
+      change?.before,
+      change?.after,
+      batch.meta,
+      batch.meta['deep'],
+      batch.events,
+      batch.sequences,
+      received[0],
     ];
     expect(objects.map((object) => Object.isFrozen(object))).toEqual(objects.map(() => true));
     expect(store.history('items', ['a', new Date(0)]).every(({ after }) => Object.isFrozen(after))).toBe(true);

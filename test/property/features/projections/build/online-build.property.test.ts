@@ -22,12 +22,20 @@ const Copied = t.strict({ id: t.string, badge: t.number, lead: t.string });
 const projections = (version: number) => [
   groupBy({ name: 'sizes', version, of: { members }, by: 'team', measures: { n: count(), badges: sum('badge') } }),
   join({
-    ...{ name: 'led', version, left: { members }, right: { teams }, on: ['byTeam', 'primaryKey'] },
-    ...{ row: Copied, primaryKey: 'id' },
+    name: 'led',
+    version,
+    left: { members },
+    right: { teams },
+    on: ['byTeam', 'primaryKey'],
+    row: Copied,
+    primaryKey: 'id',
     select: ({ id, badge }, { lead }) => ({ id, badge, lead }),
   }),
   projection({
-    ...{ name: 'badges', version, sources: { members }, from: 'rows' },
+    name: 'badges',
+    version,
+    sources: { members },
+    from: 'rows',
     tables: { badges: table(Member, { primaryKey: 'id', indexes: { byBadge: { on: ['badge'], unique: true } } }) },
     on: {
       changes: {

@@ -25,26 +25,40 @@ const tables = { orders, customers };
 
 const projections = [
   groupBy({
-    ...{ name: 'spending', of: { orders }, by: ['customer', 'kind'] },
+    name: 'spending',
+    of: { orders },
+    by: ['customer', 'kind'],
     where: ({ cents }) => cents !== 3,
     measures: { orders: count(), cents: sum('cents'), mean: average('cents'), least: min('cents'), last: max('id') },
     indexes: { byCents: ['cents'] },
   }),
   groupBy({ name: 'kinds', of: { orders }, by: 'kind', measures: { first: min('customer') } }),
   join({
-    ...{ name: 'owners', left: { orders }, right: { customers }, on: ['byCustomer', 'primaryKey'] },
-    ...{ row: t.strict({ order: t.string, city: t.string }), primaryKey: 'order', indexes: { byCity: ['city'] } },
+    name: 'owners',
+    left: { orders },
+    right: { customers },
+    on: ['byCustomer', 'primaryKey'],
+    row: t.strict({ order: t.string, city: t.string }),
+    primaryKey: 'order',
+    indexes: { byCity: ['city'] },
     select: (order, { city }) => ({ order: order.id, city }),
   }),
   join({
-    ...{ name: 'tagged', left: { customers }, right: { orders }, on: ['byTag', 'byTag'] },
-    ...{ row: t.strict({ who: t.string, what: t.string, cents: t.number }), primaryKey: ['who', 'what'] },
+    name: 'tagged',
+    left: { customers },
+    right: { orders },
+    on: ['byTag', 'byTag'],
+    row: t.strict({ who: t.string, what: t.string, cents: t.number }),
+    primaryKey: ['who', 'what'],
     select: ({ id }, order) => ({ who: id, what: order.id, cents: order.cents }),
   }),
   topN({ name: 'largest', of: { orders }, index: 'byCents', n: 2, by: ['kind'], reverse: true }),
   topN({ name: 'first', of: { customers }, index: 'byTag', n: 3 }),
   window({
-    ...{ name: 'minutes', of: { Paid }, every: 10, keep: 3 },
+    name: 'minutes',
+    of: { Paid },
+    every: 10,
+    keep: 3,
     measures: {
       payments: count(),
       cents: sum('cents'),
@@ -85,13 +99,18 @@ function expectedRows(store: FoldStore): unknown {
   return {
     spending: groupRows(({ customer, kind }) => `${customer} ${kind}`)(all.filter(({ cents }) => cents !== 3)).map(
       (rows) => ({
-        ...{ customer: rows[0]!.customer, kind: rows[0]!.kind, orders: rows.length },
-        ...{ cents: total(rows.map(({ cents }) => cents)), mean: total(rows.map(({ cents }) => cents)) / rows.length },
-        ...{ least: least(rows.map(({ cents }) => cents)), last: most(rows.map(({ id }) => id)) },
+        customer: rows[0]!.customer,
+        kind: rows[0]!.kind,
+        orders: rows.length,
+        cents: total(rows.map(({ cents }) => cents)),
+        mean: total(rows.map(({ cents }) => cents)) / rows.length,
+        least: least(rows.map(({ cents }) => cents)),
+        last: most(rows.map(({ id }) => id)),
       }),
     ),
     kinds: groupRows(({ kind }) => kind)(all).map((rows) => ({
-      ...{ kind: rows[0]!.kind, first: least(rows.map(({ customer }) => customer)) },
+      kind: rows[0]!.kind,
+      first: least(rows.map(({ customer }) => customer)),
     })),
     owners: all.flatMap(({ id, customer }) => {
       const owner = persons.find((one) => one.id === customer);
@@ -121,8 +140,13 @@ function expectedRows(store: FoldStore): unknown {
 function actualRows(store: FoldStore): unknown {
   const { spending, kinds, owners, tagged, largest, first, minutes } = store.now();
   const all: Readonly<Record<string, { scan(): Iterable<unknown> }>> = {
-    ...{ spending, kinds, owners, tagged },
-    ...{ largest, first, minutes },
+    spending,
+    kinds,
+    owners,
+    tagged,
+    largest,
+    first,
+    minutes,
   };
   return Object.fromEntries(Object.entries(all).map(([name, one]) => [name, [...one.scan()]]));
 }
@@ -131,8 +155,11 @@ const word = (...words: readonly string[]) => fc.constantFrom(...words);
 const statement = fc.oneof(
   fc.record({
     putOrder: fc.record({
-      ...{ id: word('o1', 'o2', 'o3', 'o4', 'o5'), customer: word('a', 'b', 'c'), kind: word('x', 'y') },
-      ...{ cents: fc.integer({ min: 0, max: 5 }), tags: fc.uniqueArray(word('r', 's', 't'), { maxLength: 2 }) },
+      id: word('o1', 'o2', 'o3', 'o4', 'o5'),
+      customer: word('a', 'b', 'c'),
+      kind: word('x', 'y'),
+      cents: fc.integer({ min: 0, max: 5 }),
+      tags: fc.uniqueArray(word('r', 's', 't'), { maxLength: 2 }),
     }),
   }),
   fc.record({ removeOrder: word('o1', 'o2', 'o3', 'o4', 'o5') }),

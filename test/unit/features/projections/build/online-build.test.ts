@@ -40,14 +40,14 @@ function buildOf(writes: (ms: number) => number): { readonly build: OnlineBuild;
   write(BATCHES_BEFORE);
   let since = 0;
   const plan: OnlineBuildPlan = {
-    ...{
-      log: new RetainedLog(log),
-      views: undefined as never,
-      tables: new Map(),
-      guard: () => {},
-      older: () => undefined,
-    },
-    ...{ bytesSince: () => 0, roundBytes: 1, sliceMs: 8 },
+    log: new RetainedLog(log),
+    views: undefined as never,
+    tables: new Map(),
+    guard: () => {},
+    older: () => undefined,
+    bytesSince: () => 0,
+    roundBytes: 1,
+    sliceMs: 8,
     forbidTransactions(work) {
       time.ms++;
       return work();
@@ -85,7 +85,11 @@ describe('building a projection during writes', () => {
   it.each(['rows', 'log'] as const)('from %s finishes while transactions run in every turn', async (from) => {
     const doubled = (version: number) =>
       projection({
-        ...{ name: 'doubled', version, from, sources: base, tables: { doubled: table(Doubled, { primaryKey: 'id' }) } },
+        name: 'doubled',
+        version,
+        from,
+        sources: base,
+        tables: { doubled: table(Doubled, { primaryKey: 'id' }) },
         on: {
           changes: {
             orders: (tx, { after }) => void tx.doubled.put({ id: after!.id, cents: version * after!.cents }),

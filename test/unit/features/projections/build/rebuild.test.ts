@@ -99,7 +99,10 @@ describe('rebuild', () => {
     const Total = t.strict({ customer: t.string, cents: t.number, orders: t.number });
     const made = table(Total, { primaryKey: 'customer', indexes: indexes as never });
     const next = projection({
-      ...{ name: 'totals', version: 2, sources: base, tables: { totals: made } },
+      name: 'totals',
+      version: 2,
+      sources: base,
+      tables: { totals: made },
       on: { changes: { orders: () => {} } },
     });
     await expect(make().rebuild(next)).rejects.toMatchObject({
@@ -132,7 +135,11 @@ describe('rebuild', () => {
     const counts = { folds: 0, most: 0 };
     const counting = (version: number) =>
       valueProjection({
-        ...{ name: 'paid', version, events, value: t.number, initial: 0 },
+        name: 'paid',
+        version,
+        events,
+        value: t.number,
+        initial: 0,
         on: { Paid: (sum) => (counts.folds++, sum + 1) },
       });
     const log = medium.plan({ keep: { batches: 3 } });

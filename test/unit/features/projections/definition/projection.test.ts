@@ -14,7 +14,9 @@ const counts = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id'
 /** A projection with one table, `name`, of the changes of one other table. */
 const projectionOf = (name: string, source: string, sourceTable: unknown = orders) => {
   const options = {
-    ...{ name, sources: { [source]: sourceTable }, tables: { [name]: counts } },
+    name,
+    sources: { [source]: sourceTable },
+    tables: { [name]: counts },
     on: { changes: { [source]: () => {} } },
   };
   return projection(options as unknown as Parameters<typeof projection>[0]);
@@ -44,7 +46,10 @@ describe('projection', () => {
 
   it('rejects an initial value that does not match the codec', () => {
     const options = {
-      ...{ name: 'v', sources: { orders }, value: t.number, initial: 'x' },
+      name: 'v',
+      sources: { orders },
+      value: t.number,
+      initial: 'x',
       on: { changes: { orders: () => 1 } },
     };
     expect(() => valueProjection(options as never)).toThrow(expect.objectContaining({ path: 'initial' }) as Error);
@@ -87,7 +92,10 @@ describe('projections of a store', () => {
     // The body sees projections as they were before the transaction.
     expect(batch.result).toBe(0);
     expect(batch.changes.map(({ table: name, kind }) => `${name} ${kind}`)).toEqual([
-      ...['orders insert', 'totals insert', 'debts insert', 'paid insert'],
+      'orders insert',
+      'totals insert',
+      'debts insert',
+      'paid insert',
     ]);
     expect(store.now().debts.get('ada')).toEqual({ customer: 'ada', cents: 20, draws: 1 });
     expect(store.read(paid().read)).toEqual({ cents: 10, at: batch.appended === false ? 0 : batch.at });
@@ -134,7 +142,9 @@ describe('projections of a store', () => {
         tables: base,
         projections: [
           projection({
-            ...{ name: 'p', sources: { orders }, tables: { p: counts } },
+            name: 'p',
+            sources: { orders },
+            tables: { p: counts },
             on: { changes: { orders: (tx) => fold(tx.p as never) as never } },
           }),
         ],
@@ -157,7 +167,10 @@ describe('projections of a store', () => {
   it('give a fold the same random numbers each time it runs', () => {
     const randomSum = () =>
       valueProjection({
-        ...{ name: 'randomSum', sources: { orders }, value: t.number, initial: 0 },
+        name: 'randomSum',
+        sources: { orders },
+        value: t.number,
+        initial: 0,
         on: { changes: { orders: (_value, _change, _batch, tx) => tx.random() + (tx.at - tx.at) } },
       });
     const store = createStore({ tables: base, clock: () => 5, projections: [randomSum()] });
@@ -257,7 +270,8 @@ describe('projections of a state machine', () => {
       });
     const [one, two] = [node(), node()];
     const entry = (index: number, customer: string) => ({
-      ...{ index, term: 1 },
+      index,
+      term: 1,
       data: one.encode('order', { id: `o${index}`, customer, cents: index as t.Int }, { at: index }),
     });
     for (const index of [1, 2, 5]) for (const fsm of [one, two]) fsm.apply(entry(index, 'ada'));

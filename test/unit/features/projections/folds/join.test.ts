@@ -11,8 +11,13 @@ const orders = table(t.strict({ id: t.string, customer: t.string, cents: t.Int }
 });
 const customers = table(t.strict({ id: t.string }), { primaryKey: 'id' });
 const valid = {
-  ...{ name: 'j', left: { orders }, right: { customers }, on: ['byCustomer', 'primaryKey'] },
-  ...{ row: t.strict({ id: t.string }), primaryKey: 'id', select: () => ({ id: 'x' }) },
+  name: 'j',
+  left: { orders },
+  right: { customers },
+  on: ['byCustomer', 'primaryKey'],
+  row: t.strict({ id: t.string }),
+  primaryKey: 'id',
+  select: () => ({ id: 'x' }),
 };
 
 describe('join', () => {
