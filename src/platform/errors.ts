@@ -134,6 +134,22 @@ export function invalidDefinition(path: string, message: string): MemoirError {
   return new MemoirError('DefinitionInvalid', `${path}: ${message}`, { path });
 }
 
+/**
+ * Refuses the first option of a definition that is not known.
+ *
+ * @param prefix the path of the definition with a final dot, or empty
+ * @throws `DefinitionInvalid`
+ */
+export function refuseUnknownOptions(
+  prefix: string,
+  options: object,
+  known: readonly string[],
+  message = `unknown option: use ${known.join(', ')}`,
+): void {
+  const unknown = Object.keys(options).find((name) => !known.includes(name));
+  if (unknown !== undefined) throw invalidDefinition(prefix + unknown, message);
+}
+
 /** Formats a value for an error message: strings quoted, long and deep values shortened. Never throws. */
 export function show(value: unknown): string {
   const text = describe(value, 0);

@@ -1,4 +1,4 @@
-import { TimeSlice, type Scheduler } from './time-slices.js';
+import { SLICE_MS, TimeSlice, type Scheduler } from './time-slices.js';
 
 /** Tells `Steps` whether they may wait, and when to let other work run: `if (pacer.isDue()) yield pacer.pause()`. */
 export interface Pacer {
@@ -11,9 +11,6 @@ export interface Pacer {
 
 /** For work that runs to its end in one call. */
 export const SYNC: Pacer = { isSync: true, isDue: () => false, pause: () => Promise.resolve() };
-
-/** Length of a time slice, in ms. */
-const SLICE_MS = 8;
 
 /** For work in time slices. @param check is called after each pause, and throws if the work is to end */
 export function slicedPacer(scheduler: Scheduler, check: () => void = () => undefined): Pacer {

@@ -1,3 +1,6 @@
+/** How long work may block the event loop at a time, in ms, unless it has a reason for another length. */
+export const SLICE_MS = 8;
+
 /** The functions of the platform that sliced work needs. */
 export interface Scheduler {
   /** Monotonic time in milliseconds, from an arbitrary origin. */

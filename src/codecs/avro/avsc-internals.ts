@@ -1,7 +1,6 @@
-import type avsc from 'avsc';
+import avsc from 'avsc';
 
 import { ValueError } from '../bytes/value-error.js';
-import { avscLibrary } from './avsc-library.js';
 
 // avsc has no public way to customise how a type reads and writes, so memoir overrides the internal methods that its
 // types call on each other. Their names are the same in all releases of version 5. Only this file declares them.
@@ -43,7 +42,7 @@ interface RecordClass extends TapType {
 }
 
 /** The type classes of avsc, with their internal methods. */
-export const types = avscLibrary.types as unknown as {
+export const types = avsc.types as unknown as {
   readonly StringType: TypeClass<TapType>;
   readonly BytesType: TypeClass<TapType>;
   readonly LongType: TypeClass<TapType>;

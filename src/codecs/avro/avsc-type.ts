@@ -1,4 +1,4 @@
-import type avsc from 'avsc';
+import avsc from 'avsc';
 
 import { branchSelector } from '../shapes/union-branch.js';
 import { namedShapes, type NamedShapes } from '../shapes/named-shapes.js';
@@ -8,7 +8,6 @@ import { recordType, someType, tupleType } from './record-types.js';
 import { BigintType, BinaryType, IntType, NumberType, PlainType, TextType, TimeType } from './scalar-types.js';
 import { AvroSchemaBuilder, type Origin, type AvroSchema } from './avro-schema.js';
 import type { TapType, TypeOptions } from './avsc-internals.js';
-import { avscLibrary } from './avsc-library.js';
 
 /** The avsc type that encodes the values of a shape, and its schema. */
 export interface AvscType {
@@ -33,7 +32,7 @@ export function avscTypeOf(shape: Shape, namespace: string, branches: boolean): 
   };
   // avsc's type declarations lack some of the options that it accepts.
   const options = { typeHook, wrapUnions: 'always', omitRecordMethods: true } as unknown as { wrapUnions: 'always' };
-  return { type: avscLibrary.Type.forSchema(schema as avsc.Schema, options), schema };
+  return { type: avsc.Type.forSchema(schema as avsc.Schema, options), schema };
 }
 
 /** The customised type of a scalar; undefined if avsc's own type works. */

@@ -1,5 +1,4 @@
-import { UnionValue } from '../shapes/union-value.js';
-import type { SelectBranch } from '../shapes/union-branch.js';
+import { UnionValue, type SelectBranch } from '../shapes/union-branch.js';
 import { fromEnumValue } from '../shapes/enum-value.js';
 import { ValueError } from '../bytes/value-error.js';
 import { setOwn } from '../values/plain-data.js';

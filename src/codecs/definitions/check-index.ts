@@ -1,4 +1,4 @@
-import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
 import { isObject, tagged } from '../values/codec.js';
 import type { CheckedIndexSpec, Row } from './index-definition.js';
 import { branchesOf, checkField, checkKeyField, isImmutable, type RowFields } from './row-fields.js';
@@ -22,10 +22,7 @@ export function checkIndex(name: string, value: unknown, fields: RowFields): Che
   const forms = FORMS.filter((form) => options[form] !== undefined);
   const kind = forms[0];
   if (kind === undefined || forms.length > 1) throw invalid(path, `needs exactly one of ${FORMS.join(', ')}`);
-  for (const option of Object.keys(options)) {
-    if (option !== kind && !OPTIONS.includes(option))
-      throw invalid(`${path}.${option}`, 'is not an option of an index');
-  }
+  refuseUnknownOptions(`${path}.`, options, [kind, ...OPTIONS], 'is not an option of an index');
   const names = kind === 'by' ? [] : checkIndexFields(path, kind, options[kind], fields);
   return {
     kind,

@@ -1,7 +1,7 @@
 import { invalidDefinition, MemoirError } from '../../platform/errors.js';
 import { toMemoirError, ValueError } from '../bytes/value-error.js';
 import type { Migrate } from '../evolution/current-schema.js';
-import { joinRows } from '../evolution/join-rows.js';
+import { joinRows } from '../evolution/schema-resolution.js';
 import { readSchema, type RowSchema, type TableSchema } from '../schema/store-schema.js';
 import { codecFromShape } from '../shapes/codec-from-shape.js';
 import { joinFields } from '../shapes/join-fields.js';

@@ -1,3 +1,4 @@
+import { joinFields } from '../shapes/join-fields.js';
 import { matchesShape } from '../shapes/union-branch.js';
 import { fromEnumValue } from '../shapes/enum-value.js';
 import { namedShapes, dereference, type NamedShapes } from '../shapes/named-shapes.js';
@@ -125,4 +126,14 @@ function nameOf(shape: Shape): string | undefined {
 
 function describe(shape: Shape): string {
   return 'name' in shape ? `${shape.kind} ${shape.name}` : shape.kind;
+}
+
+/** A shape for rows of an older and a newer one; undefined if there is none. */
+export function joinRows(older: Shape, newer: Shape): Shape | undefined {
+  if (older.kind !== 'record' || newer.kind !== 'record')
+    return shapeIncompatibilities(older, newer).length === 0 ? newer : undefined;
+  const had = new Set(older.fields.map(({ name }) => name));
+  const fields = newer.fields.map((field) => (had.has(field.name) ? field : { ...field, optional: true }));
+  const joined = joinFields({ ...newer, fields }, older);
+  return shapeIncompatibilities(older, joined).length === 0 ? joined : undefined;
 }

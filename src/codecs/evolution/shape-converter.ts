@@ -1,5 +1,4 @@
-import { UnionValue } from '../shapes/union-value.js';
-import { matchesShape } from '../shapes/union-branch.js';
+import { matchesShape, UnionValue } from '../shapes/union-branch.js';
 import { ValueError } from '../bytes/value-error.js';
 import { dereference } from '../shapes/named-shapes.js';
 import { copyPlain, getOwn, plainObjectClass, setOwn, toSmallInteger } from '../values/plain-data.js';

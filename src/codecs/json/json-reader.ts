@@ -1,6 +1,6 @@
-import { UnionValue } from '../shapes/union-value.js';
 import { fromEnumValue } from '../shapes/enum-value.js';
 import { ValueError } from '../bytes/value-error.js';
+import { UnionValue } from '../shapes/union-branch.js';
 import { branchesByJsonType, jsonType } from './json-types.js';
 import { namedShapes, type NamedShapes } from '../shapes/named-shapes.js';
 import { recordReader } from './record-reader.js';

@@ -1,4 +1,4 @@
-import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
+import { invalidDefinition as invalid, MemoirError, refuseUnknownOptions, show } from '../../platform/errors.js';
 import { isObject } from '../values/codec.js';
 import { toMemoirError } from '../bytes/value-error.js';
 import { normalizer } from '../values/validate-and-copy.js';
@@ -32,8 +32,7 @@ function readOptions(name: string, value: unknown, { byName }: RowFields): Parti
   if (field === undefined)
     throw invalid(path, `is not a field of the rows: use one of ${[...byName.keys()].join(', ')}`);
   if (!isObject(value)) throw invalid(path, `must be { aliases, default }, got ${show(value)}`);
-  const extra = Object.keys(value).find((key) => key !== 'aliases' && key !== 'default');
-  if (extra !== undefined) throw invalid(`${path}.${extra}`, 'is not an option: use aliases, default');
+  refuseUnknownOptions(`${path}.`, value, ['aliases', 'default'], 'is not an option: use aliases, default');
   const { aliases, default: fallback } = value as FieldNotes;
   return {
     ...(aliases !== undefined && { aliases: checkAliases(`${path}.aliases`, aliases) }),

@@ -1,7 +1,7 @@
 import { toBase64Url } from '../../codecs/bytes/base64url.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { joinRows } from '../../codecs/evolution/join-rows.js';
+import { joinRows } from '../../codecs/evolution/schema-resolution.js';
 import { compareKeys, toKey, type Key } from '../../codecs/keys/key.js';
 import { encodeKey } from '../../codecs/keys/key-encoding.js';
 import type { TableSchema } from '../../codecs/schema/store-schema.js';

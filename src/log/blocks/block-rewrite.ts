@@ -1,6 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import { messageOf } from '../../platform/error-message.js';
 import { platform } from '../../platform/platform.js';
+import { SLICE_MS } from '../../platform/time-slices.js';
 import type { LogChange, LogRewrite, RewrittenFiles, WrittenSchema } from '../byte-log.js';
 import type { BlockChanges, SendBlock } from './block-appender.js';
 import type { BlockReader } from './block-reader.js';
@@ -12,9 +13,6 @@ import { encodeDescription, NAMES, newPartsName, partNames, PARTS, type Descript
 
 /** Rewritten blocks are kept in memory until they have this size together, in bytes. */
 const STAGED_BYTES = 2 ** 20;
-
-/** Length of a time slice, in ms. */
-const SLICE_MS = 8;
 
 const NOT_REACHED = [
   'backups of the database, and snapshots that were made earlier',

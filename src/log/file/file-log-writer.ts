@@ -24,13 +24,12 @@ import { outcomeUnknownError, refusedError, toMemoirError } from './files/file-e
 import { accessTo, syncAccessTo, type Access } from './lock/fenced-disk.js';
 import type { WriterLock } from './lock/writer-lock.js';
 import type { RecoveredLog } from './recovery/crash-recovery.js';
-import { checkBodies } from './segments/check-bodies.js';
 import { nextSegment } from './segments/next-segment.js';
 import { parseDigest } from './segments/segment-header.js';
 import { SegmentList } from './segments/segment-list.js';
 import type { Segment } from './segments/segment.js';
 import { FileSnapshotStore } from './snapshots/file-snapshot-store.js';
-import { SegmentWriter, type Group } from './segments/segment-writer.js';
+import { checkBodies, SegmentWriter, type Group } from './segments/segment-writer.js';
 import { createSteps, ignoringErrors } from './files/atomic-write.js';
 import { BackgroundSync } from './background-sync.js';
 import { filePositionStore } from './files/file-position-store.js';

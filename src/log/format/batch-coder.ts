@@ -1,5 +1,5 @@
 import type { ByteCodec, RowCoder } from '../../codecs/schema/byte-codec.js';
-import { ByteReader } from '../../codecs/bytes/byte-reader.js';
+import { ByteReader, readBranch } from '../../codecs/bytes/byte-reader.js';
 import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import { plainToJson, plainFromJson } from '../../codecs/values/plain-json.js';
@@ -8,7 +8,6 @@ import { avroName } from '../../codecs/shapes/avro-names.js';
 import { storedRowCoder } from '../../codecs/evolution/unknown-fields.js';
 import type { StoreSchema, TableSchema } from '../../codecs/schema/store-schema.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../batch.js';
-import { readBranch } from './union-branch.js';
 import { EventDecoder, EventEncoder, type UnknownEventSink } from './event-coder.js';
 import { rekeyChanges, type DecodedChange } from './primary-key-migration.js';
 

@@ -1,12 +1,11 @@
 import type { ByteCodec, RowCoder } from '../../codecs/schema/byte-codec.js';
-import type { ByteReader } from '../../codecs/bytes/byte-reader.js';
+import { readBranch, type ByteReader } from '../../codecs/bytes/byte-reader.js';
 import type { ByteWriter } from '../../codecs/bytes/byte-writer.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import type { EventDataReader } from '../../codecs/evolution/schema-readers.js';
 import { avroName } from '../../codecs/shapes/avro-names.js';
 import { eventNamespace, type RowSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyEvent } from '../batch.js';
-import { readBranch } from './union-branch.js';
 
 /** Receives the positions of events whose type the definitions lack: they are skipped, but count in their streams. */
 export interface UnknownEventSink {

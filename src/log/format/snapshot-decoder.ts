@@ -1,5 +1,5 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { ByteReader } from '../../codecs/bytes/byte-reader.js';
+import { ByteReader, readBranch } from '../../codecs/bytes/byte-reader.js';
 import { readBlocks, readHead } from '../../codecs/bytes/avro-container.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
@@ -8,7 +8,6 @@ import { readSchema, type StoreSchema } from '../../codecs/schema/store-schema.j
 import type { AnyBatch, RememberedId } from '../batch.js';
 import { BatchDecoder, readSequences } from './batch-coder.js';
 import { DEPENDENCIES_NOTE, readDependencyNote } from './dependency-sequences.js';
-import { readBranch } from './union-branch.js';
 import { footerBranch, SNAPSHOT_FORMAT } from './snapshot-layout.js';
 
 type Row = Readonly<Record<string, unknown>>;

@@ -9,6 +9,7 @@ import {
 } from '@nats-io/jetstream';
 import type { NatsConnection, NodeConnectionOptions } from '@nats-io/transport-node';
 
+import { unlessAborted } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import {
@@ -23,7 +24,6 @@ import {
 } from './nats-errors.js';
 import { NatsLink } from './nats-link.js';
 import { ReadWindow } from './read-window.js';
-import { unlessAborted } from './unless-aborted.js';
 
 /** How to reach NATS. */
 export interface NatsOptions {

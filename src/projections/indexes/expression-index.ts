@@ -1,11 +1,11 @@
 import type { IndexDefinition, Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, compareParts, indexError, type Key, type IndexName } from '../../codecs/keys/key.js';
+import type { EntryKeyReader } from './tree/bulk-load.js';
 import { EntryArray } from './tree/entry-array.js';
 import { UniqueKeyMap, type KeyMatcher } from './unique-key-map.js';
 import { IndexHistory } from './history/index-history.js';
 import { hashKey } from './key-hash.js';
 import { encodePrefix } from './tree/key-prefix.js';
-import type { EntryKeyReader } from './tree/entry-key-reader.js';
 import { OrderedTree } from './tree/ordered-tree.js';
 import type { UniqueConflict, TableIndex } from './table-index.js';
 

@@ -3,13 +3,13 @@ import type { IndexDefinition, Row } from '../../codecs/definitions/index-defini
 import type { Shape } from '../../codecs/shapes/shape.js';
 import { compareParts, isKeyPart, type Key, type KeyPart, type IndexName } from '../../codecs/keys/key.js';
 import type { ChunkedArray } from './chunked-array.js';
+import type { EntryKeyReader } from './tree/bulk-load.js';
 import { EntryArray } from './tree/entry-array.js';
 import { orderByValues, type RefList } from './tree/order-by-values.js';
 import { UniqueKeyMap, type KeyMatcher } from './unique-key-map.js';
 import { IndexHistory } from './history/index-history.js';
 import { hashFields, hashKey } from './key-hash.js';
 import { encodeFieldsPrefix } from './tree/key-prefix.js';
-import type { EntryKeyReader } from './tree/entry-key-reader.js';
 import { OrderedTree } from './tree/ordered-tree.js';
 import type { UniqueConflict, TableIndex } from './table-index.js';
 

@@ -12,6 +12,7 @@ it('docs/options.md lists every option of a store', () => {
   const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
   let message = '';
   try {
+    // @ts-expect-error there is no such option
     createStore({ tables, unknown: 1 });
   } catch (error) {
     message = String(error);

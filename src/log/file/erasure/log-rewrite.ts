@@ -7,10 +7,10 @@ import { removeIfExists, writeAtomically } from '../files/atomic-write.js';
 import { damagedError } from '../files/file-errors.js';
 import type { Host } from '../host/host.js';
 import { removeIndexes } from '../indexes/folder-indexes.js';
-import { endFormat1 } from '../recovery/end-format-1.js';
 import { commitReplacement, ERASED, replacementFolder, setAsideIn } from '../recovery/replacement-files.js';
 import { writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import { forEachFrame, HashChain, type EntryRef } from '../segments/hash-chain.js';
+import { endFormat1 } from '../segments/next-segment.js';
 import {
   canContinue,
   encodeSegmentHeader,

@@ -1,5 +1,7 @@
 import type { WrittenSchema } from '../../byte-log.js';
 import { sealed } from '../erasure/sealed-schema.js';
+import { writeAtomically } from '../files/atomic-write.js';
+import type { Disk } from '../host/disk.js';
 import type { EntryRef } from './hash-chain.js';
 import { canContinue, encodeSegmentHeader, SALTED_FORMAT, SEGMENT_FORMAT, type FsyncPolicy } from './segment-header.js';
 import { Segment } from './segment.js';
@@ -23,4 +25,14 @@ export function nextSegment(newest: Segment | undefined, isFull: boolean, entry:
   if (newest !== undefined && !isFull && canContinue(newest.header, fields)) return newest;
   const position = { base: last.offset + 1, previous: last.digest, erasure: newest?.header.erasure ?? 0 };
   return new Segment(encodeSegmentHeader({ ...fields, ...position }));
+}
+
+/**
+ * Adds an empty segment of format 2 to a log of format 1 whose files are about to be replaced. If this process dies
+ * before all of them are, a release that knows only format 1 would ignore the new ones, and append to the old ones,
+ * which are then lost.
+ */
+export async function endFormat1(disk: Disk, dir: string, entry: NextEntry): Promise<void> {
+  const { name, header } = nextSegment(undefined, false, entry);
+  await writeAtomically(disk, dir, name, [header.bytes]);
 }

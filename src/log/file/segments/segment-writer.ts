@@ -1,6 +1,16 @@
 import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
 import { beginBlock, BLOCK_OVERHEAD_BYTES_MAX } from '../../../codecs/bytes/avro-container.js';
-import { DIGEST_BYTES, equalBytes, FRAME_OVERHEAD_BYTES, writeFrame, type Digest } from '../../format/frame.js';
+import { assert } from '../../../platform/assert.js';
+import { MemoirError } from '../../../platform/errors.js';
+import {
+  BODY_BYTES_MAX,
+  DIGEST_BYTES,
+  equalBytes,
+  FRAME_OVERHEAD_BYTES,
+  offsetOfBody,
+  writeFrame,
+  type Digest,
+} from '../../format/frame.js';
 import { settled, type Steps } from '../../../platform/steps.js';
 import { hasCode, type Disk, type DiskFile, type SyncDisk, type SyncDiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
@@ -181,4 +191,20 @@ export function encodeGroup(
   }
   to.fixed(syncMarker);
   return { block: to.bytes.subarray(0, to.at), count: bodies.length, last };
+}
+
+/** Checks entries that are to be appended after `head`. @throws `BatchTooLarge` */
+export function checkBodies(bodies: readonly Uint8Array[], head: number): void {
+  let offset = head;
+  for (const body of bodies) {
+    offset++;
+    if (body.length > BODY_BYTES_MAX) {
+      throw new MemoirError(
+        'BatchTooLarge',
+        `the batch has ${body.length} bytes, more than the limit of ${BODY_BYTES_MAX}; split the transaction`,
+        { limit: BODY_BYTES_MAX, actual: body.length },
+      );
+    }
+    assert(offsetOfBody(body) === offset, 'appended entries follow the head');
+  }
 }

@@ -1,5 +1,7 @@
+import type { Key } from '../../../codecs/keys/key.js';
 import { LeafStorage, LEAF_SIZE, LEAF_BITS, type EntryPosition } from './leaf-storage.js';
 import { EntryArray } from './entry-array.js';
+import type { RefList } from './order-by-values.js';
 import { SearchHints } from './search-hints.js';
 import type { EntryBuffer } from './entry-buffer.js';
 import type { EntryLocator } from './entry-locator.js';
@@ -173,4 +175,16 @@ function assignCells(
   count: number,
 ): void {
   for (let i = 0; i < count; i++) locator.setCell(refs[order[from + i]!]!, (leaf << LEAF_BITS) + i);
+}
+
+export interface EntrySorter extends PrefixEncoder {
+  /** The indexes of entries in key order, if there is a faster way than by their prefixes. */
+  orderOf?(entries: RefList): Int32Array | undefined;
+}
+
+export interface EntryKeyReader extends EntrySorter {
+  /** Whether the key of an entry begins with these parts. Only for readers that need not compute the key for this. */
+  beginsWith?(ref: number, start: Key): boolean;
+  /** The key itself, for entries with equal prefixes. */
+  fullKey(ref: number): Key;
 }

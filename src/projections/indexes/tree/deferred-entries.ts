@@ -1,8 +1,7 @@
 import type { Key } from '../../../codecs/keys/key.js';
-import { createLeaves } from './bulk-load.js';
+import { createLeaves, type EntryKeyReader, type EntrySorter } from './bulk-load.js';
 import { EntryArray } from './entry-array.js';
 import type { EntryBuffer } from './entry-buffer.js';
-import type { EntryKeyReader, EntrySorter } from './entry-key-reader.js';
 import type { EntryLocator } from './entry-locator.js';
 import type { Leaves } from './leaves.js';
 

@@ -7,9 +7,8 @@ import { ADDED, compareEntryPrefixes, ENTRY_BITS, type EntryArray } from './entr
 import { lowerBound } from './search-hints.js';
 import { encodePrefix } from './key-prefix.js';
 import { DeferredEntries } from './deferred-entries.js';
-import type { EntryKeyReader } from './entry-key-reader.js';
 import { Leaves } from './leaves.js';
-import { bulkLoad, type EntryOrder } from './bulk-load.js';
+import { bulkLoad, type EntryKeyReader, type EntryOrder } from './bulk-load.js';
 import { EntryBuffer } from './entry-buffer.js';
 import { sortEntries, type TieBreaker } from './sort-entries.js';
 

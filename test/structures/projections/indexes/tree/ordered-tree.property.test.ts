@@ -1,10 +1,10 @@
 import { compareKeys, type Key } from '../../../../../src/codecs/keys/key.js';
 import { checkTree, treeEntries } from '../../../../../src/features/consistency/check-tree.js';
+import type { EntryKeyReader } from '../../../../../src/projections/indexes/tree/bulk-load.js';
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
 import type { RangeBound } from '../../../../../src/codecs/keys/key-range.js';
 import type { EntryPosition } from '../../../../../src/projections/indexes/tree/leaf-storage.js';
-import type { EntryKeyReader } from '../../../../../src/projections/indexes/tree/entry-key-reader.js';
 import { OrderedTree } from '../../../../../src/projections/indexes/tree/ordered-tree.js';
 import {
   boundNear,
