@@ -31,10 +31,10 @@ export interface ControlSocket extends AsyncDisposable {
 
 type Transact = (body: (tx: unknown) => void, options: object) => unknown;
 
-const DEFER_REFERENCES = Symbol.for('memoir.deferReferences');
+const DEFER_CONSTRAINTS = Symbol.for('memoir.deferConstraints');
 
 interface TableWriter {
-  [DEFER_REFERENCES](): void;
+  [DEFER_CONSTRAINTS](): void;
   get(key: unknown): unknown;
   insert(row: unknown): unknown;
   put(row: unknown): unknown;
@@ -181,7 +181,7 @@ async function perform(store: ControlledStore | ControlledSyncStore, request: Co
         if (typeof table?.insert !== 'function')
           throw new MemoirError('OptionInvalid', `the program has no table ${request.table} to write to`);
         // The rows may refer to each other in a cycle.
-        table[DEFER_REFERENCES]?.();
+        table[DEFER_CONSTRAINTS]?.();
         for (const row of request.rows) writeRow(table as TableWriter, row, request);
       };
       return answerOf(await (store.transact as unknown as Transact).call(store, body, { meta: request.meta }));

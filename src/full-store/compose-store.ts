@@ -1,6 +1,7 @@
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { NamedConsumers } from '../features/consumers/named-consumers.js';
+import { prepareForWrites } from '../store/store-parts.js';
 import { LoggedStore, type LoggedStoreParts } from './logged-store.js';
 import { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import type { FullParts } from './full-parts.js';
@@ -16,7 +17,7 @@ import type { MemoryWriter } from './writers/memory-writer.js';
 
 /** Makes a store that commits to memory. */
 export function memoryStore<S extends Tables, E extends Events>(parts: FullParts, writer: MemoryWriter): Store<S, E> {
-  parts.settings.constraints.enforceIn(parts.engine);
+  prepareForWrites(parts);
   const effects = startEffects(parts, writer);
   return new WritableStore<S, E, false>({
     parts,
@@ -32,7 +33,7 @@ export function durableStore(
   writer: DurableWriter | SyncWriter,
   consumers: NamedConsumers | undefined,
 ): DurableStore<Tables, Events> | SyncStore<Tables, Events> {
-  parts.settings.constraints.enforceIn(parts.engine);
+  prepareForWrites(parts);
   const effects = startEffects(parts, writer);
   const project: LoggedStoreParts['project'] = (...given) => followStore(parts, writer, ...given);
   const all = { parts, writer, consumers, effects, project };

@@ -38,12 +38,12 @@ export function createStore<
 >(options: StoreOptions<S, E> & { readonly projections?: P }): Store<S & TablesOf<P>, E> {
   const settings = resolveStoreOptions(options);
   const parts = createMemoryParts(settings);
-  const { constraints, onError, snapshot } = settings;
-  parts.transactionParts.streamState.checkOption();
+  const { references, onError, snapshot } = settings;
+  parts.streamState.checkOption();
   const writer = new MemoryWriter(parts);
   if (snapshot !== undefined) {
     runUpgradesNow(parts, writer, snapshot);
-    for (const _ of checkStoredReferences(parts.engine.tables, constraints.references, onError));
+    for (const _ of checkStoredReferences(parts.engine.tables, references, onError));
   }
   new ProjectionRebuilder(parts, writer).rebuildStaleNow();
   const store = memoryStore<S & TablesOf<P>, E>(parts, writer);

@@ -5,16 +5,17 @@ import { addEncoding, createEncodings, type Encodings } from '../features/encodi
 import type { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import type { ErasureParts } from '../features/erasure/erasure-parts.js';
 import type { StoreErasure } from '../features/erasure/erasure-plan.js';
-import { streamOpener } from '../features/events/emitted-events.js';
-import { StreamState } from '../features/events/stream-state/stream-state.js';
-import { Expirer } from '../features/expiry/expirer.js';
+import { addEvents, type EventParts } from '../features/events/events-feature.js';
+import { addExpiry, type ExpiryParts } from '../features/expiry/expiry-feature.js';
 import { addPastStates } from '../features/past-states/past-states-feature.js';
 import type { ProjectionGaps } from '../features/projections/build/projection-gaps.js';
 import { addProjections } from '../features/projections/projections-feature.js';
+import { addQuotas } from '../features/quotas/quotas-feature.js';
+import { addReferences } from '../features/references/references-feature.js';
 import { WriteMetrics } from '../features/statistics/write-metrics.js';
+import { addUpgrades } from '../features/upgrades/upgrades-feature.js';
 import { Erasures } from '../log/erasures.js';
 import type { Feed } from '../log/memory/feed.js';
-import { platform } from '../platform/platform.js';
 import type { Retention } from '../projections/history/retention.js';
 import { createStoreParts, type StorePartsInit } from '../store/store-parts.js';
 import type { Committer } from '../txn/commit/committer.js';
@@ -34,7 +35,9 @@ export type FullParts = {
   readonly settings: FullSettings;
   readonly consumers: Consumers;
   readonly writes: WriteMetrics;
-} & ErasureParts &
+} & EventParts &
+  ExpiryParts &
+  ErasureParts &
   EffectParts;
 
 /** Creates the core of a store, and adds the features. Their order is that of their changes in a batch. */
@@ -47,29 +50,25 @@ export function createFullParts(init: FullPartsInit): FullParts {
     ...init,
     eventTypes: settings.events.keys(),
     createCommitter: (feed, retention) => init.createCommitter(feed, retention, encodings.written),
-    runnerParts: ({ retained, committer }) => ({
-      events: settings.events,
-      projector: undefined,
-      outbox: settings.outbox,
-      upgrades: settings.upgrades,
-      erasures,
-      openStream: streamOpener(retained, committer, erasures),
-      streamState: new StreamState(settings, pending),
-      lineage: settings.machine?.lineage,
-      expirer: new Expirer({ ...settings, engine, steadyClock: platform.steadyClock }),
-    }),
+    tokenLineage: settings.machine?.lineage,
   };
   return createStoreParts(coreInit, (core) => {
     const allMetadata = core.allMetadata as readonly StoredMetadata[];
-    const parts = { ...core, ...encodings, settings, log, metadata, allMetadata, erasures };
+    const parts = { ...core, ...encodings, settings, log, metadata, pending, allMetadata, erasures };
     addEncoding(parts);
-    return {
+    addReferences(parts);
+    const full = {
       ...parts,
       ...addPastStates(parts),
+      ...addEvents(parts),
+      ...addQuotas(parts),
+      ...addExpiry(parts),
       ...addProjections(parts, init.gaps),
       ...addEffects(parts),
       consumers: new Consumers({ ...parts, onError: settings.onError }),
       writes: new WriteMetrics(),
     };
+    addUpgrades(parts);
+    return full;
   });
 }

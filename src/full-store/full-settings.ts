@@ -5,28 +5,33 @@ import type { EffectSettings } from '../features/effects/effects-feature.js';
 import { withOutboxTables } from '../features/effects/outbox-tables.js';
 import { Outbox } from '../features/effects/outbox.js';
 import { encodingSettings, markMigrated, type EncodingSettings } from '../features/encoding/encoding-feature.js';
-import { personalRules, type PersonalRule } from '../features/erasure/personal-fields.js';
+import { erasureSettings, type ErasureSettings } from '../features/erasure/erasure-parts.js';
 import { eventDefinitionsOf } from '../features/events/event.js';
 import type { EventSettings } from '../features/events/events-feature.js';
 import { streamPrefixesOf, withStreamTables } from '../features/events/stream-state/stream-tables.js';
+import { checkExpiringTables, expiringNames } from '../features/expiry/check-expiring-tables.js';
+import { expirySettings, type ExpirySettings } from '../features/expiry/expiry-feature.js';
+import { withExpiryIndex } from '../features/expiry/expiry-index.js';
 import { historySettings } from '../features/past-states/past-states-feature.js';
 import { resolveProjections } from '../features/projections/definition/projection-dependencies.js';
 import { purityCheckInterval, type ProjectionSettings } from '../features/projections/projections-feature.js';
-import { checkQuota } from '../features/quotas/check-quota.js';
+import { quotaSettings, type QuotaSettings } from '../features/quotas/quotas-feature.js';
+import { withMeasuredRows } from '../features/quotas/quotas.js';
+import { TableLinker } from '../features/references/link-table.js';
+import type { ReferenceSettings } from '../features/references/references-feature.js';
 import { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
 import { machineOf, withSortedMaps, type MachineSettings } from '../features/state-machines/machine-settings.js';
-import { upgradesOf, type UpgradeDefinition } from '../features/upgrades/upgrade.js';
+import { upgradesOf } from '../features/upgrades/upgrade.js';
+import type { UpgradeSettings } from '../features/upgrades/upgrades-feature.js';
 import type { Keep } from '../log/retention-options.js';
 import { invalidDefinition as invalid, show } from '../platform/errors.js';
 import {
   checkOptionNames,
   CORE_OPTIONS,
   coreSettings,
-  limitOrDefault,
   tableDefinitions,
   type StoreSettings,
 } from '../store/store-settings.js';
-import { TableConstraints } from './table-constraints.js';
 import type { StoreOptions } from './types/options.js';
 
 /** The checked options of a store with all features, with defaults filled in. */
@@ -35,18 +40,18 @@ export interface FullSettings
     StoreSettings,
     Omit<EncodingSettings, 'events' | 'projections'>,
     EventSettings,
+    ReferenceSettings,
+    QuotaSettings,
+    ExpirySettings,
     ProjectionSettings,
-    EffectSettings {
+    EffectSettings,
+    UpgradeSettings,
+    ErasureSettings {
   /** What a log outside the process retains: `window` for the batches in memory. Undefined if the log decides. */
   readonly retain?: Keep | 'window' | undefined;
   /** True if no transactions will run: the batches come from elsewhere. */
   readonly isReadOnly: boolean;
   readonly snapshot: VerifiedSnapshotFile | undefined;
-  readonly constraints: TableConstraints;
-  readonly expiry: 'timer' | 'transactions';
-  readonly clockJumpMax: number;
-  readonly personalMeta: readonly PersonalRule[];
-  readonly upgrades: readonly UpgradeDefinition[];
   /** Undefined unless the store is that of a state machine. */
   readonly machine: MachineSettings | undefined;
 }
@@ -80,9 +85,7 @@ const OPTIONS = [
 export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isReadOnly = false): FullSettings {
   checkOptionNames(options, OPTIONS);
   const core = coreSettings(options);
-  const { snapshot, stateHash = false, expiry = 'timer' } = options;
-  if (!['timer', 'transactions'].includes(expiry))
-    throw invalid('expiry', `must be 'timer' or 'transactions', got ${show(expiry)}`);
+  const { snapshot, stateHash = false } = options;
   if (typeof stateHash !== 'boolean') throw invalid('stateHash', `must be true or false, got ${show(stateHash)}`);
   if (snapshot !== undefined && !(snapshot instanceof VerifiedSnapshotFile))
     throw invalid('snapshot', `must come from \`await readSnapshot(bytes)\`, got ${show(snapshot)}`);
@@ -92,10 +95,9 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
     isReadOnly,
     snapshot,
     stateHash,
-    expiry,
-    clockJumpMax: limitOrDefault('clockJumpMax', options.clockJumpMax, 3_600_000),
+    ...expirySettings(options),
     upgrades: upgradesOf(options.upgrades ?? [], options.tables),
-    personalMeta: personalRules('personalMeta', options.personalMeta) ?? [],
+    ...erasureSettings(options),
     purityCheckEvery: purityCheckInterval(options.checkPurity),
     history: historySettings(options.history),
   };
@@ -110,7 +112,7 @@ function resolveDefinitions(options: StoreOptions<Tables, Events>, isReadOnly: b
   const own = tableDefinitions(options.tables, Array.isArray(given) && given.length > 0);
   const resolved = resolveProjections(given, markMigrated(own, options.migrate), new Set(events.keys()));
   const { projections } = resolved;
-  const constraints = new TableConstraints(options.tables, projections, checkQuota('limits', options.limits));
+  const { limits } = quotaSettings(options);
   let { definitions } = resolved;
   const effects = effectsOf(options.effects, events);
   const outbox = effects.length === 0 ? undefined : new Outbox(effects, events);
@@ -118,7 +120,11 @@ function resolveDefinitions(options: StoreOptions<Tables, Events>, isReadOnly: b
   const streamPrefixes = streamPrefixesOf(options.streamsAsState, events.size > 0);
   if (streamPrefixes !== undefined) definitions = withStreamTables(definitions);
   definitions = inStoredForm(definitions);
-  const constrained = constraints.define(definitions);
+  const linker = new TableLinker(options.tables, projections);
+  const constrained = new Map(definitions);
+  for (const [name, definition] of definitions)
+    constrained.set(name, withMeasuredRows(withExpiryIndex(name, linker.define(name, definition)), limits));
+  checkExpiringTables(expiringNames(definitions), linker.references.all);
   return {
     ...encodingSettings(options, resolved.definitions),
     definitions: isReadOnly ? definitions : constrained,
@@ -128,6 +134,8 @@ function resolveDefinitions(options: StoreOptions<Tables, Events>, isReadOnly: b
     streamPrefixes,
     projections,
     outbox,
-    constraints,
+    linker,
+    references: linker.references,
+    limits,
   };
 }

@@ -189,7 +189,7 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
       allMetadata: [metadata, new StoredMetadata(idWindow, false, metadata)],
       createCommitter: (init) => (queue = new CommitQueue({ ...init, ...queueParts })),
     });
-    parts.transactionParts.streamState.checkOption();
+    parts.streamState.checkOption();
     const writer = new DurableWriter({ parts, archive, queue: queue!, durableLog, appendedLog, schedule, plan });
     await writer.markLog();
     await runUpgrades({ parts, writer, log: durableLog, schedule });

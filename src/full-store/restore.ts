@@ -128,8 +128,8 @@ function createLoadTarget(
 }
 
 /** Refuses a state with streams that the store would lose, or without its upgrades, which run only when it opens. */
-function checkState(loaded: LoadedState, { settings, transactionParts }: FullParts): void {
-  transactionParts.streamState.checkOption(streamPrefixesIn(loaded.sequences));
+function checkState(loaded: LoadedState, { settings, streamState }: FullParts): void {
+  streamState.checkOption(streamPrefixesIn(loaded.sequences));
   const advice =
     'create a store from it with the option `snapshot`, which runs the upgrade, and restore a snapshot of that store';
   refuseMissingUpgrades(missingUpgrades(settings.upgrades, loaded), 'the snapshot', advice);

@@ -15,7 +15,6 @@ import { compact, dryRun, together } from '../store/writes.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';
 import type { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import { WRITTEN_BATCHES, type WrittenBatches } from '../features/undo/actor-stacks.js';
-import { SlicedRead } from '../features/past-states/sliced-read.js';
 import { ProjectionRebuilder } from '../features/projections/projection-rebuilder.js';
 import { eraseRow } from '../features/erasure/erase-row.js';
 import { refusedError } from '../features/erasure/erasure-log.js';
@@ -72,7 +71,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   async transactAsync<A>(body: AsyncBody<S, A, E>, options: unknown = NO_OPTIONS): Promise<Appended<S, A, E>> {
-    this.#asyncTransactions ??= this.#createAsyncTransactions();
+    this.#asyncTransactions ??= new AsyncTransactionRunner(this.#parts, this.#writer);
     try {
       return (await this.#asyncTransactions.run(body as unknown as AnyAsyncBody, options)) as Appended<S, A, E>;
     } catch (error) {
@@ -142,21 +141,8 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   #startExpiryTimer(): void {
-    const { engine, settings } = this.#parts;
-    if (engine.expiring === undefined || settings.expiry !== 'timer') return;
+    const { expirer, settings } = this.#parts;
+    if (!expirer.isActive || settings.expiry !== 'timer') return;
     this.#expiryTimer ??= new ExpiryTimer(this.#parts, this.#writer);
-  }
-
-  #createAsyncTransactions(): AsyncTransactionRunner {
-    const { transactionParts, transactions, log, feed, settings } = this.#parts;
-    const writer = this.#writer;
-    return new AsyncTransactionRunner({
-      ...{ ...transactionParts, transactions, log, feed },
-      pinnedBytesMax: settings.pinnedBytesMax,
-      checkWritable: () => writer.checkWritable(),
-      readPast: (work) => new SlicedRead(this.#parts, undefined).run(work),
-      checkSequences: () => writer.checkSequences?.(),
-      transact: (body, options) => writer.transactOnce(body, options),
-    });
   }
 }

@@ -17,7 +17,7 @@ import type { Committer } from '../txn/commit/committer.js';
 import type { TrackReads } from '../txn/expectation.js';
 import { FacadeClasses } from '../txn/facade-classes.js';
 import type { StoreMetadata } from '../txn/metadata/store-metadata.js';
-import { TransactionRunner, type TransactionRunnerParts } from '../txn/transaction-runner.js';
+import { TransactionRunner } from '../txn/transaction-runner.js';
 import type { StoreSettings } from './store-settings.js';
 
 /** What differs between a store in memory and one with a log outside the process. */
@@ -33,12 +33,8 @@ export interface StorePartsInit {
   readonly createCommitter: (feed: Feed, retention: Retention) => Committer;
   /** The event types by which streams can be filtered. */
   readonly eventTypes?: Iterable<string>;
-  readonly runnerParts: (
-    parts: Pick<StoreParts, 'retained' | 'committer'>,
-  ) => Pick<
-    TransactionRunnerParts,
-    'events' | 'projector' | 'outbox' | 'upgrades' | 'erasures' | 'openStream' | 'streamState' | 'lineage' | 'expirer'
-  >;
+  /** Replaces the lineage of the log in the page tokens of transactions. */
+  readonly tokenLineage?: string | undefined;
 }
 
 /** The parts that every store has. */
@@ -51,11 +47,13 @@ export interface StoreParts {
   readonly retained: RetainedLog;
   readonly retention: Retention;
   readonly metadata: StoreMetadata;
+  /** The metadata that transactions see: for a durable log, it includes the pending batches. */
+  readonly pending: StoreMetadata;
   /** `metadata` and, for a durable log, the metadata that includes pending batches. */
   readonly allMetadata: readonly StoreMetadata[];
   readonly transactions: TransactionRunner;
-  /** What `transactions` consists of. */
-  readonly transactionParts: TransactionRunnerParts;
+  readonly changedKeys: ChangedKeys;
+  readonly classes: FacadeClasses;
   readonly committer: Committer;
   readonly feed: Feed;
   readonly views: ViewFactory;
@@ -64,6 +62,13 @@ export interface StoreParts {
   readonly subscribers: Subscribers;
   /** Shows a table that was added to the engine to views, transactions and streams. */
   readonly onTableAdded: (name: string) => void;
+  /** Extension point: see `prepareForWrites`. */
+  readonly whenWritable: (() => void)[];
+}
+
+/** Call before the first transaction of a user. A store that only applies batches does not, and enforces nothing. */
+export function prepareForWrites({ whenWritable }: StoreParts): void {
+  for (const prepare of whenWritable) prepare();
 }
 
 /** Creates the parts of a store and connects them. @param addFeatures returns the parts with those of the features */
@@ -90,19 +95,17 @@ export function createStoreParts<P>(init: StorePartsInit, addFeatures: (parts: S
     { tables, events: new Set(init.eventTypes) },
   );
   const committer = init.createCommitter(feed, retention);
-  const shared = { settings, engine, log, retained, retention, committer };
-  const transactionParts: TransactionRunnerParts = {
+  const changedKeys = new ChangedKeys(log, committer);
+  const shared = { settings, engine, log, retained, retention, committer, changedKeys, classes };
+  const transactions = new TransactionRunner({
     ...shared,
-    ...init.runnerParts(shared),
     clock,
-    classes,
     development,
     metadata: pending,
     limits: settings,
+    lineage: init.tokenLineage,
     trackReads: readTracker({ ...shared, liveQueries }, classes),
-    changedKeys: new ChangedKeys(log, committer),
-  };
-  const transactions = new TransactionRunner(transactionParts);
+  });
   const allMetadata = pending === metadata ? [metadata] : [metadata, pending];
   const onTableAdded = (name: string): void => {
     tables.add(name);
@@ -117,7 +120,8 @@ export function createStoreParts<P>(init: StorePartsInit, addFeatures: (parts: S
     metadata,
     allMetadata,
     transactions,
-    transactionParts,
+    pending,
+    whenWritable: [],
     onTableAdded,
   });
   // Last, so that subscribers find the listeners of features up to date.

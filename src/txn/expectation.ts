@@ -7,10 +7,10 @@ import type { View } from '../projections/queries/view-types.js';
 import type { ConflictCheck } from '../projections/queries/live/conflict-check.js';
 import { tablesOf } from '../projections/queries/read-set.js';
 import type { ChangedKeys } from './changed-keys.js';
-import { checkStream } from '../features/events/emitted-events.js';
 import { erasureConflict } from './metadata/erases.js';
 import type { StoreMetadata } from './metadata/store-metadata.js';
 import type { Committer } from './commit/committer.js';
+import type { TransactionHooks } from './transaction-hooks.js';
 
 /** Expects that an event stream has no events (a deleted one has none), at least one, or a last position. */
 export interface StreamExpectation {
@@ -38,8 +38,7 @@ export interface ExpectationParts {
   readonly log: ReadOnlyLog;
   readonly committer: Committer;
   readonly metadata: StoreMetadata;
-  /** The first position of a stream that was not truncated. */
-  readonly startOf: (stream: string) => number;
+  readonly hooks: Pick<TransactionHooks<never>, 'checkExpectation'>;
   readonly trackReads: TrackReads;
   readonly changedKeys: ChangedKeys;
 }
@@ -55,8 +54,7 @@ function checkOne(expected: unknown, parts: ExpectationParts): void {
     Record<string, unknown>
   >;
   if ('query' in given) checkQuery(given, parts);
-  else if ('stream' in given) checkStreamHead(given, parts);
-  else checkHead(expected as number | Position, parts);
+  else if (parts.hooks.checkExpectation?.(given) !== true) checkHead(expected as number | Position, parts);
 }
 
 function checkHead(expected: number | Position, { log, committer }: ExpectationParts): void {
@@ -69,34 +67,6 @@ function checkHead(expected: number | Position, { log, committer }: ExpectationP
       requested: offset,
       head: committer.head,
     },
-  );
-}
-
-function checkStreamHead(given: object, { metadata, startOf }: ExpectationParts): void {
-  checkOptions('expect', given, ['stream', 'is']);
-  const { stream, is } = given as { readonly stream: unknown; readonly is?: unknown };
-  checkStream(stream);
-  checkStreamPosition(stream, is, metadata.streams.get(stream) ?? 0, startOf(stream));
-}
-
-/**
- * Compares an expectation with the last position of a stream.
- *
- * @param start its first position that was not truncated
- * @throws `Conflict`, `OptionInvalid`
- */
-export function checkStreamPosition(stream: string, is: unknown, head: number, start = 1): void {
-  const isPosition = typeof is === 'number' && Number.isSafeInteger(is) && is >= 0;
-  if (!isPosition && is !== 'absent' && is !== 'exists')
-    throw new MemoirError('OptionInvalid', `is must be 'absent', 'exists' or a position from 0, got ${show(is)}`);
-  const exists = head >= start;
-  if (isPosition ? is === head : exists === (is === 'exists')) return;
-  const state = exists || head === 0 ? 'is' : 'was deleted';
-  throw new MemoirError(
-    'Conflict',
-    `the stream ${show(stream)} ${state} at position ${head}, but { is: ${show(is)} } was expected: ` +
-      'read again and retry',
-    { stream, requested: is, actual: head },
   );
 }
 

@@ -1,73 +1,89 @@
 import { withProtectedTables } from '../projections/queries/protected-table.js';
 import { ViewFacade } from '../projections/queries/view.js';
-import { AsyncFacade } from '../features/async-transactions/async-facade.js';
 import { PublicTransaction } from './transaction.js';
 
-/** Classes with the same tables. */
-interface Pair {
+/** A class whose subclasses have a getter per table. */
+type Facade = (new (...args: never[]) => object) & {
+  withTables(names: readonly string[], derived: readonly string[]): new (...args: never[]) => object;
+};
+
+/** The classes with the same tables. */
+class ClassFamily {
   readonly View: typeof ViewFacade;
-  readonly Transaction: typeof PublicTransaction;
-  /** Made when it is first used, since many programs do without. */
-  AsyncTransaction?: typeof AsyncFacade;
+  readonly #byBase = new Map<Facade, unknown>();
+
+  constructor(
+    readonly tables: readonly string[],
+    readonly derived: readonly string[],
+    readonly development: boolean,
+  ) {
+    this.View = this.#forMode(ViewFacade.withTables([...tables, ...derived]));
+  }
+
+  subclassOf<C extends Facade>(Base: C): C {
+    if (!this.#byBase.has(Base)) this.#byBase.set(Base, this.#forMode(Base.withTables(this.tables, this.derived)));
+    return this.#byBase.get(Base) as C;
+  }
+
   /** In development, returns a subclass that protects rows. */
-  readonly forMode: <C extends new (...args: never[]) => object>(Facade: C) => C;
+  #forMode<C extends new (...args: never[]) => object>(Class: C): C {
+    return this.development ? withProtectedTables(Class, [...this.tables, ...this.derived]) : Class;
+  }
 }
 
-/** By the names of the tables. The oldest pair is dropped, since a process may create tables with ever new names. */
-const pairs = new Map<string, Pair>();
-const PAIRS_MAX = 100;
+/** By the names of the tables. The oldest is dropped, since a process may create tables with ever new names. */
+const families = new Map<string, ClassFamily>();
+const FAMILIES_MAX = 100;
 
 /**
  * The classes of the views and transactions that users get, with a getter per table. Stores whose tables have the same
  * names share them, so that V8 optimises code that uses a store once and not once per store.
  */
 export class FacadeClasses {
-  #tables: readonly string[];
-  /** Tables of projections and of the outbox, which a transaction can only read. */
-  readonly #derived: readonly string[];
-  readonly #development: boolean;
-  #pair: Pair;
+  #family: ClassFamily;
+  #TransactionBase = PublicTransaction;
+  #Transaction: typeof PublicTransaction | undefined;
 
   /** @param derived the tables among them that a transaction can only read */
   constructor(names: ReadonlySet<string>, derived: readonly string[], development: boolean) {
-    this.#derived = derived;
-    this.#development = development;
-    this.#tables = [...names].filter((name) => !derived.includes(name));
-    this.#pair = pairOf(this.#tables, this.#derived, development);
+    const tables = [...names].filter((name) => !derived.includes(name));
+    this.#family = familyOf(tables, derived, development);
   }
 
   get View(): typeof ViewFacade {
-    return this.#pair.View;
+    return this.#family.View;
   }
 
   get Transaction(): typeof PublicTransaction {
-    return this.#pair.Transaction;
+    return (this.#Transaction ??= this.subclassOf(this.#TransactionBase));
   }
 
-  get AsyncTransaction(): typeof AsyncFacade {
-    return (this.#pair.AsyncTransaction ??= this.#pair.forMode(AsyncFacade.withTables(this.#tables, this.#derived)));
+  /** Gives transactions the members of this class. */
+  extendTransaction(Base: typeof PublicTransaction): void {
+    this.#TransactionBase = Base;
+    this.#Transaction = undefined;
   }
 
-  /** Adds a table. ViewFactory and transactions that exist already do not get it. */
+  /** The subclass with the tables of the store. */
+  subclassOf<C extends Facade>(Base: C): C {
+    return this.#family.subclassOf(Base);
+  }
+
+  /** Adds a table. Views and transactions that exist already do not get it. */
   add(table: string): void {
-    this.#tables = [...this.#tables, table];
-    this.#pair = pairOf(this.#tables, this.#derived, this.#development);
+    const { tables, derived, development } = this.#family;
+    this.#family = familyOf([...tables, table], derived, development);
+    this.#Transaction = undefined;
   }
 }
 
-function pairOf(tables: readonly string[], derived: readonly string[], development: boolean): Pair {
+function familyOf(tables: readonly string[], derived: readonly string[], development: boolean): ClassFamily {
   const names = JSON.stringify([tables, derived, development]);
-  let pair = pairs.get(names);
-  if (pair === undefined) {
-    const all = [...tables, ...derived];
-    const forMode: Pair['forMode'] = (Facade) => (development ? withProtectedTables(Facade, all) : Facade);
-    pair = {
-      View: forMode(ViewFacade.withTables(all)),
-      Transaction: forMode(PublicTransaction.withTables(tables, derived)),
-      forMode,
-    };
-    if (pairs.size === PAIRS_MAX) pairs.delete(pairs.keys().next().value!);
-    pairs.set(names, pair);
+  let family = families.get(names);
+  if (family === undefined) {
+    family = new ClassFamily(tables, derived, development);
+    if (families.size === FAMILIES_MAX) families.delete(families.keys().next().value!);
+    families.set(names, family);
   }
-  return pair;
+  return family;
 }

@@ -10,25 +10,16 @@ import type { Log } from '../log/log.js';
 import type { Engine } from '../projections/tables/engine.js';
 import type { Retention } from '../projections/history/retention.js';
 import { ignoreRejection, isThenable } from '../platform/promises.js';
+import { TransactionHooks } from './transaction-hooks.js';
 import { changeOf } from './writes/row-change.js';
 import type { ChangedKeys } from './changed-keys.js';
-import type { EventDefinitions, OpenStream } from '../features/events/emitted-events.js';
 import { checkExpectations, type ExpectationParts, type TrackReads } from './expectation.js';
 import type { FacadeClasses } from './facade-classes.js';
 import { findBatch } from './metadata/find-batch.js';
 import { checkSameInput, withInputDigest } from './metadata/input-digest.js';
-import { UPGRADED, upgradeSequence, versionSequence } from './metadata/reserved-sequences.js';
 import type { StoreMetadata } from './metadata/store-metadata.js';
-import type { Outbox } from '../features/effects/outbox.js';
-import type { StreamState } from '../features/events/stream-state/stream-state.js';
-import { rowsOf } from '../features/events/stream-state/stream-tables.js';
-import type { Projector } from '../features/projections/projector.js';
 import type { Committer } from './commit/committer.js';
-import type { Erasures } from '../log/erasures.js';
-import type { Expirer } from '../features/expiry/expirer.js';
-import { quotaError } from '../features/quotas/quota-error.js';
-import { deferredError } from '../features/references/check-references.js';
-import { OpenTransaction, type EventContext, type PublicTransaction } from './transaction.js';
+import { OpenTransaction, type PublicTransaction } from './transaction.js';
 import type { Limits } from './writes/write-context.js';
 
 export interface TransactionRunnerParts {
@@ -39,24 +30,13 @@ export interface TransactionRunnerParts {
   readonly retention: Retention;
   readonly limits: Limits;
   readonly metadata: StoreMetadata;
-  readonly events: EventDefinitions;
   readonly development: boolean;
   readonly clock: () => number;
   readonly classes: FacadeClasses;
-  readonly openStream: OpenStream;
-  readonly streamState: StreamState;
   /** Replaces the lineage of the log in the page tokens of transactions. */
   readonly lineage?: string | undefined;
   readonly trackReads: TrackReads;
   readonly changedKeys: ChangedKeys;
-  readonly expirer: Expirer;
-  readonly erasures: Erasures;
-  /** Undefined if the store has no projections. */
-  readonly projector: Projector | undefined;
-  /** Undefined if the store has no effects. */
-  readonly outbox: Outbox | undefined;
-  /** The upgrades of the store's data. A new store has nothing to upgrade, so its first batch records them as done. */
-  readonly upgrades: readonly { readonly name: string }[];
 }
 
 /** Options of `transact`, unchecked. */
@@ -84,31 +64,27 @@ const NO_LABELS: BatchLabels = Object.freeze({ meta: NO_META, id: undefined });
 
 export type AnyBody = (tx: PublicTransaction) => unknown;
 
-/** The body of a transaction that only deletes expired rows. */
-const NO_BODY: AnyBody = () => undefined;
-
 /**
- * Runs transactions, one at a time: calls the body, folds projections, makes the batch, and passes it to the committer.
+ * Runs transactions, one at a time: calls the body, completes its changes, makes the batch, and passes it to the
+ * committer.
  */
 export class TransactionRunner {
+  readonly hooks = new TransactionHooks<OpenTransaction>();
   readonly #parts: TransactionRunnerParts;
   readonly #expectations: ExpectationParts;
-  readonly #events: EventContext;
   #running = false;
   /** Kept until the next transaction, for the reason that `keepHiddenClass` gives. */
   lastFacade: PublicTransaction | undefined;
 
   constructor(parts: TransactionRunnerParts) {
     this.#parts = parts;
-    const { committer, metadata, events: definitions, openStream, streamState, trackReads, changedKeys } = parts;
-    const rows = rowsOf(parts.engine);
-    this.#events = { definitions, metadata, openStream, streamState, rows };
+    const { committer, metadata, trackReads, changedKeys } = parts;
     this.#expectations = {
       log: parts.retained,
       committer,
       metadata,
       changedKeys,
-      startOf: (stream) => streamState.startOf(stream, rows),
+      hooks: this.hooks,
       trackReads: (query) => this.forbidDuring(() => trackReads(query)),
     };
   }
@@ -120,15 +96,12 @@ export class TransactionRunner {
 
   /** Implements `transact`. */
   run(body: AnyBody, options: AnyTransactOptions): unknown {
-    const { engine, retention, committer, expirer } = this.#parts;
+    const { engine, retention, committer } = this.#parts;
     this.checkNotNested();
     const given = this.#checkedLabels(options);
     const first = this.#findRepeated(given);
     if (first !== undefined) return { ...handOutBatch(first, this.#parts.development), repeated: true };
-    let at: number | undefined;
-    // A transaction that expects a state must not find rows in it that have expired.
-    if (engine.expiring !== undefined && body !== NO_BODY)
-      at = this.expire(options.expect === undefined ? expirer.rowsMax : 0);
+    const at = this.hooks.beforeTransaction?.(body, options.expect !== undefined);
     if (options.expect !== undefined) checkExpectations(options.expect, this.#expectations);
     retention.checkPinLimit();
     const labels = this.#withId(given);
@@ -137,20 +110,15 @@ export class TransactionRunner {
       (tx) => {
         const returned = this.#call(body, tx);
         const changes = engine.changes(changeOf);
-        const hasChanges = changes.length > 0 && engine.savepoint !== tx.expired?.writes;
-        const isEmpty = !hasChanges && (tx.changedSequences ?? tx.events ?? tx.truncations) === undefined;
+        const hasChanges = changes.length > 0 && engine.savepoint !== tx.housekeeping?.writes;
+        const isEmpty = !hasChanges && tx.changedSequences === undefined && tx.batchEvents?.isEmpty !== false;
         if (isEmpty && options.evenEmpty !== true) {
           engine.rollback(0);
           return { result: returned, batch: undefined, bytes: 0 };
         }
-        const { references, quotas } = engine;
-        const deferred = references && deferredError(tx, references, changes);
-        if (deferred !== undefined) throw deferred;
-        const made = this.#batchOf(tx, this.#project(tx, changes), labels);
-        const exceeded = quotas && quotaError(engine, quotas);
-        if (exceeded !== undefined) throw exceeded;
+        const made = batchOf(tx, this.#complete(tx, changes), labels);
         committer.prepare(made);
-        return { result: returned, batch: made, bytes: tx.bytes + (tx.expired?.bytes ?? 0) };
+        return { result: returned, batch: made, bytes: tx.bytes + (tx.housekeeping?.bytes ?? 0) };
       },
       labels,
       at,
@@ -181,26 +149,6 @@ export class TransactionRunner {
     return first;
   }
 
-  /**
-   * Deletes expired rows in batches of their own, until only some are left.
-   *
-   * @param left how many may be left
-   * @param batches the most batches to make
-   * @returns the time at which no more than those are due; undefined if no rows can expire
-   */
-  expire(left = 0, batches = Infinity): number | undefined {
-    const { engine, expirer } = this.#parts;
-    if (engine.expiring === undefined || expirer.isPaused) return undefined;
-    for (let made = 0; ; made++) {
-      const at = this.now();
-      // If the clock has jumped, `now` has called `onError`, which may have written to the store.
-      if (made === batches || !expirer.hasMore(left, at)) return Math.max(at, this.#parts.committer.lastAt);
-      const { appended } = this.run(NO_BODY, NO_OPTIONS) as { readonly appended?: false };
-      // The others cannot be deleted.
-      if (appended === false) return at;
-    }
-  }
-
   /** Implements `with`. */
   dryRun(body: AnyBody, options: AnyTransactOptions): unknown {
     const { engine } = this.#parts;
@@ -213,16 +161,13 @@ export class TransactionRunner {
       } catch (error) {
         if (!tx.violations.includes(error as MemoirError)) throw error;
       }
-      const own = engine.changes(changeOf);
-      const { references, quotas } = engine;
-      const deferred = references && deferredError(tx, references, own);
-      const changes = this.#project(tx, own);
-      const exceeded = quotas && quotaError(engine, quotas);
-      const violations = [...tx.violations, deferred, exceeded].filter((error) => error !== undefined);
+      const refusals: MemoirError[] = [];
+      const changes = this.#complete(tx, engine.changes(changeOf), refusals);
+      const violations = [...tx.violations, ...refusals];
       engine.rollback(0);
       const { development, events = [] } = tx;
-      const emitted = events.map((event) => handOutEvent(event, development));
-      return { result, changes: handOutChanges(changes, development), events: emitted, violations };
+      const copies = events.map((event) => handOutEvent(event, development));
+      return { result, changes: handOutChanges(changes, development), events: copies, violations };
     }, labels);
   }
 
@@ -233,7 +178,9 @@ export class TransactionRunner {
     retention.checkPinLimit();
     const labels = this.#withId({ id: undefined, meta });
     const { batch, bytes } = this.#run((tx) => {
-      const made = this.#batchOf(tx, work(tx), labels);
+      const changes = work(tx);
+      this.#stamp(tx);
+      const made = batchOf(tx, changes, labels);
       committer.prepare(made);
       return { batch: made, bytes: tx.bytes };
     }, labels);
@@ -284,7 +231,7 @@ export class TransactionRunner {
       engine,
       limits,
       sequences: this.#parts.metadata.sequences,
-      events: this.#events,
+      hooks: this.hooks,
       development,
       lineage,
       offset: committer.head + 1,
@@ -313,23 +260,30 @@ export class TransactionRunner {
     return Math.max(now, this.#parts.committer.lastAt);
   }
 
-  /** Updates the tables of projections, streams and the outbox; returns the given changes followed by theirs. */
-  #project(tx: OpenTransaction, own: readonly AnyChange[]): readonly AnyChange[] {
-    const { projector, streamState, outbox } = this.#parts;
-    const { events } = tx;
-    let changes = own;
-    if (projector !== undefined) {
-      projector.recordVersions(tx);
-      changes = projector.fold(tx, changes, events ?? []);
-    }
-    changes = streamState.record(tx, changes);
-    return outbox === undefined || events === undefined ? changes : outbox.record(tx, changes, events);
+  /**
+   * Does what follows the body of a transaction. Returns its changes, followed by those that the hooks have made.
+   *
+   * @param refusals only in a dry run: collects the errors of checks, which are thrown otherwise
+   */
+  #complete(tx: OpenTransaction, own: readonly AnyChange[], refusals?: MemoirError[]): readonly AnyChange[] {
+    const { checkChanges, derive, storeEvents, checkState } = this.hooks;
+    if (checkChanges !== undefined) refuse(checkChanges(tx, own), refusals);
+    let changes = derive === undefined ? own : derive(tx, own);
+    if (storeEvents !== undefined) for (const store of storeEvents) changes = store(tx, changes);
+    if (refusals === undefined) this.#stamp(tx);
+    if (checkState !== undefined) refuse(checkState(), refusals);
+    return changes;
+  }
+
+  #stamp(tx: OpenTransaction): void {
+    const { stamp } = this.hooks;
+    if (stamp !== undefined) for (const hook of stamp) hook(tx);
   }
 
   #call(body: AnyBody, tx: OpenTransaction): unknown {
     if (typeof body !== 'function')
       throw new MemoirError('OptionInvalid', `the body of a transaction must be a function, got ${show(body)}`);
-    if (tx.engine.expiring !== undefined) this.#parts.expirer.expire(tx, body === NO_BODY);
+    this.hooks.beforeBody?.(tx, body);
     const facade = new this.#parts.classes.Transaction(tx);
     this.lastFacade = facade;
     const result = body(facade);
@@ -338,17 +292,6 @@ export class TransactionRunner {
     if (abortReason !== undefined) throw abortReason;
     if (isThenable(result)) throw asyncBody(result);
     return result;
-  }
-
-  #batchOf(tx: OpenTransaction, changes: readonly AnyChange[], { hasGeneratedId, meta }: BatchLabels): AnyBatch {
-    const { metadata, projector, upgrades, streamState } = this.#parts;
-    streamState.recordPrefixes(tx);
-    for (const [projection, version] of metadata.storedProjections)
-      if (projector?.has(projection) !== true) tx.setSequence(versionSequence(projection), -version);
-    if (tx.offset === 1) for (const { name } of upgrades) tx.setSequence(upgradeSequence(name), UPGRADED);
-    const sequences = tx.changedSequences === undefined ? undefined : Object.fromEntries(tx.changedSequences);
-    const { offset, at, id, events = NO_EVENTS } = tx;
-    return createBatch({ offset, at, id, hasGeneratedId, meta, changes, events, sequences });
   }
 
   /** Checks all options, and returns `id` and a copy of `meta`. */
@@ -371,6 +314,18 @@ export class TransactionRunner {
       throw toMemoirError(error, 'meta');
     }
   }
+}
+
+function refuse(error: MemoirError | undefined, refusals: MemoirError[] | undefined): void {
+  if (error === undefined) return;
+  if (refusals === undefined) throw error;
+  refusals.push(error);
+}
+
+function batchOf(tx: OpenTransaction, changes: readonly AnyChange[], { hasGeneratedId, meta }: BatchLabels): AnyBatch {
+  const sequences = tx.changedSequences === undefined ? undefined : Object.fromEntries(tx.changedSequences);
+  const { offset, at, id, events = NO_EVENTS } = tx;
+  return createBatch({ offset, at, id, hasGeneratedId, meta, changes, events, sequences });
 }
 
 /** What `transact` returns: the batch with the body's result. */

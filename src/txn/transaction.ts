@@ -3,27 +3,18 @@ import { stackFull } from '../platform/stack-guard.js';
 import type { AnyEvent, Meta } from '../log/batch.js';
 import type { Engine } from '../projections/tables/engine.js';
 import { UntypedTableReader } from '../projections/queries/table-reader.js';
-import {
-  checkStream,
-  EmittedEvents,
-  type EventDefinitions,
-  type OpenStream,
-  type StreamHeads,
-} from '../features/events/emitted-events.js';
 import { RESERVED_PREFIX } from './metadata/reserved-sequences.js';
 import { seededRandom } from './seeded-random.js';
-import type { StreamReader } from '../features/events/stream-state/stream-reader.js';
-import type { ReadRow } from '../features/events/stream-state/stream-tables.js';
-import { TransactionStream } from '../features/events/stream-state/transaction-stream.js';
+import type { BatchEvents, TransactionHooks } from './transaction-hooks.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
-import type { Limits, ReferenceChecks, WriteContext } from './writes/write-context.js';
+import type { ConstraintChecks, Limits, RowHooks, WriteContext } from './writes/write-context.js';
 
 export interface TransactionStart {
   readonly engine: Engine;
   readonly limits: Limits;
   readonly sequences: ReadonlyMap<string, number>;
-  /** Undefined if the transaction emits no events. */
-  readonly events: EventContext | undefined;
+  /** Undefined if it only writes rows. */
+  readonly hooks: Partial<Pick<TransactionHooks<OpenTransaction>, 'rows' | 'openEvents'>> | undefined;
   readonly development: boolean;
   readonly lineage: string;
   /** The offset that the batch will have. */
@@ -33,20 +24,10 @@ export interface TransactionStart {
   readonly meta: Meta;
 }
 
-/** What a transaction needs to emit events and to read their streams. */
-export interface EventContext {
-  readonly definitions: EventDefinitions;
-  readonly metadata: { readonly streams: StreamHeads };
-  readonly openStream: OpenStream;
-  readonly streamState: StreamReader;
-  /** Reads the rows of streams that are state. */
-  readonly rows: ReadRow;
-}
-
 /** A running transaction. It reads the head including its own writes. Its body gets a `PublicTransaction`. */
 export class OpenTransaction implements WriteContext {
   readonly version = Infinity;
-  /** Set while the body runs, if there are expired rows that it must not read. */
+  /** Set while the body runs, if a hook watches what it reads. */
   readSet: WriteContext['readSet'];
   readonly lineage: string;
   readonly offset: number;
@@ -59,19 +40,19 @@ export class OpenTransaction implements WriteContext {
   /** The new values of sequences that this transaction has changed. */
   changedSequences: Map<string, number> | undefined;
   indexesRead: WriteContext['indexesRead'];
-  /** The streams that this transaction truncates, each with the first position that stays. */
-  truncations: Map<string, number> | undefined;
-  referenceChecks: ReferenceChecks = 'statements';
+  /** Undefined until `openEvents` is called. */
+  batchEvents: BatchEvents | undefined;
+  readonly rowHooks: RowHooks | undefined;
+  constraintChecks: ConstraintChecks = 'statements';
   readonly violations: MemoirError[] = [];
   bytes = 0;
   changes = 0;
   statements = 0;
-  /** The writes that deleted expired rows before the body ran, and the size of those rows. */
-  expired: { readonly writes: number; readonly bytes: number } | undefined;
+  /** The number and size of the writes of `beforeBody`. They count against no limit, and alone they make no batch. */
+  housekeeping: { readonly writes: number; readonly bytes: number } | undefined;
   #abortReason: MemoirError | undefined;
   readonly #sequences: ReadonlyMap<string, number>;
-  readonly #events: EventContext | undefined;
-  #emitted: EmittedEvents | undefined;
+  readonly #hooks: TransactionStart['hooks'];
   /** The writer that was used last. `#writers` is created for the second one: most transactions write one table. */
   #writer: UntypedTableWriter | undefined;
   #writerName: string | undefined;
@@ -81,11 +62,12 @@ export class OpenTransaction implements WriteContext {
   #open = true;
 
   constructor(start: TransactionStart) {
-    const { engine, limits, sequences, events, development, lineage, offset, at, id, meta } = start;
+    const { engine, limits, sequences, hooks, development, lineage, offset, at, id, meta } = start;
     this.engine = engine;
     this.limits = limits;
     this.#sequences = sequences;
-    this.#events = events;
+    this.#hooks = hooks;
+    this.rowHooks = hooks?.rows;
     this.meta = meta;
     this.development = development;
     this.lineage = lineage;
@@ -174,30 +156,15 @@ export class OpenTransaction implements WriteContext {
     return next;
   }
 
-  /** The events emitted so far; undefined if there are none. */
+  /** The events of the batch so far; undefined if there are none. */
   get events(): readonly AnyEvent[] | undefined {
-    const list = this.#emitted?.list;
+    const list = this.batchEvents?.list;
     return list === undefined || list.length === 0 ? undefined : list;
   }
 
-  /** A stream, including the events that this transaction has emitted so far. */
-  stream(name: unknown): TransactionStream {
-    checkStream(name);
-    const own = this.emitted.inStream(name, this);
-    const { openStream, streamState, rows } = this.#events!;
-    const logged = openStream(name, this.emitted.headOf(name), own);
-    const truncated = (): number => this.truncations?.get(name) ?? 1;
-    return new TransactionStream(streamState.openIn(logged, rows, own, truncated), this);
-  }
-
-  /** Truncates a stream at the end of the transaction. The caller has checked the position. */
-  truncate(stream: string, before: number): void {
-    (this.truncations ??= new Map()).set(stream, before);
-  }
-
-  get emitted(): EmittedEvents {
-    this.assertOpen();
-    return (this.#emitted ??= new EmittedEvents(this, this.#events!.definitions, this.#events!.metadata.streams));
+  /** Only for those who have set the hook of this name. */
+  openEvents(): BatchEvents {
+    return (this.batchEvents ??= this.#hooks!.openEvents!(this));
   }
 
   random(): number {
@@ -239,22 +206,14 @@ export class PublicTransaction {
     return this.#tx.random();
   }
 
-  emit(type: unknown, data: unknown, options?: { readonly stream?: unknown }): AnyEvent {
-    return this.#tx.emitted.emit(type, data, options);
-  }
-
-  stream(name: unknown): TransactionStream {
-    return this.#tx.stream(name);
-  }
-
   /**
    * Makes a subclass with these tables.
    *
    * @param names tables that can be written
-   * @param derived tables of projections, which can only be read
+   * @param derived tables that can only be read
    */
   static withTables(names: readonly string[], derived: readonly string[]): typeof PublicTransaction {
-    class StoreTransaction extends PublicTransaction {}
+    class StoreTransaction extends this {}
     const { prototype } = StoreTransaction;
     for (const name of names) {
       Object.defineProperty(prototype, name, {

@@ -7,7 +7,7 @@ import type { GivenRow } from './input-rows.js';
 /** What to do with a row whose key is taken by another one. */
 export type OnConflict = 'refuse' | 'replace' | 'skip';
 
-const DEFER_REFERENCES = Symbol.for('memoir.deferReferences');
+const DEFER_CONSTRAINTS = Symbol.for('memoir.deferConstraints');
 
 /** A table in a transaction. */
 export interface Writer {
@@ -15,7 +15,7 @@ export interface Writer {
   insert(row: unknown): Row;
   put(row: unknown): Row;
   /** Missing if the program has an older version of memoir. */
-  [DEFER_REFERENCES]?(): void;
+  [DEFER_CONSTRAINTS]?(): void;
 }
 
 const ROWS_PER_BATCH = 1000;
@@ -26,7 +26,7 @@ export function writerOf(tx: unknown, { name }: TableSchema): Writer {
 
 /** Checks the references of further rows at the end of the transaction. */
 export function deferReferences(writer: Writer): void {
-  writer[DEFER_REFERENCES]?.();
+  writer[DEFER_CONSTRAINTS]?.();
 }
 
 /** The key by which `get` finds a row; undefined if the row lacks a part of it. */

@@ -181,7 +181,7 @@ export class AsyncTable extends UntypedTableReader {
     this.#followReferences(own, mark, (references) => {
       // Unless the row was read, the commit may find it gone, and then checks even references that are the same here.
       loadReferenced(this.#context, references, this.table.name, isKeyRead ? before : undefined, row);
-      checkWrittenRow(all.tx, own.table, before, row);
+      checkWrittenRow(all.tx, references, own.table, before, row);
     });
     all.list.push({ table: this.table.name, row });
     return row;
@@ -198,7 +198,7 @@ export class AsyncTable extends UntypedTableReader {
 
   /** Does what references demand of a statement, or undoes it. */
   #followReferences({ all }: OwnTable, mark: Mark, follow: (references: References) => void): void {
-    const { references } = all.engine;
+    const { references } = all;
     if (references === undefined) return;
     try {
       follow(references);

@@ -2,46 +2,23 @@ import type { ScannedStream } from '../../log/archive.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { slicedPacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
-import type { Steps } from '../../platform/steps.js';
 import { TimeSlice } from '../../platform/time-slices.js';
 import { LogMoved } from '../../log/blocks/block.js';
-import type { Feed } from '../../log/memory/feed.js';
-import type { MemoryLog } from '../../log/memory/memory-log.js';
 import type { Position } from '../../log/position.js';
 import type { ErasuresSince } from '../../log/erasures.js';
+import type { StoreWriter } from '../../store/store-writer.js';
 import { seededRandom } from '../../txn/seeded-random.js';
-import type {
-  AnyBody,
-  AnyTransactOptions,
-  TransactionRunner,
-  TransactionRunnerParts,
-} from '../../txn/transaction-runner.js';
 import type { PublicTransaction } from '../../txn/transaction.js';
-import type { AsyncFacade } from './async-facade.js';
+import type { PastStateParts } from '../past-states/past-states-feature.js';
+import { SlicedRead } from '../past-states/sliced-read.js';
+import { AsyncFacade } from './async-facade.js';
 import { resolveOptions, type AsyncOptions } from './async-options.js';
 import { erasedReads } from './erased-reads.js';
-import { OpenAsyncTransaction } from './open-async-transaction.js';
+import { OpenAsyncTransaction, type OpenAsyncParts } from './open-async-transaction.js';
 import { abortedError, OpenTransactions } from './open-transactions.js';
 import type { ReadConflict } from './read-conflict.js';
 
-export interface AsyncTransactionParts extends TransactionRunnerParts {
-  readonly log: MemoryLog;
-  readonly feed: Feed;
-  readonly transactions: TransactionRunner;
-  /** The default of the option of the same name. */
-  readonly pinnedBytesMax: number;
-  /** Throws if the store accepts no writes. */
-  readonly checkWritable: () => void;
-  /** Runs a read of old batches, and again if the log has changed them meanwhile. */
-  readonly readPast: <A>(work: () => Steps<A>) => Promise<A>;
-  /** Throws if `nextId` cannot take numbers at once. */
-  readonly checkSequences: () => void;
-  /**
-   * Commits a transaction with a synchronous body; returns its result, or a promise of it. Rejects with `LogMoved` if
-   * another process has written to the log first.
-   */
-  readonly transact: (body: AnyBody, options: AnyTransactOptions) => unknown;
-}
+export type AsyncTransactionParts = OpenAsyncParts & PastStateParts;
 
 export type AnyAsyncBody = (tx: AsyncFacade) => unknown;
 
@@ -71,9 +48,11 @@ const SLICE_MS = 5;
  */
 export class AsyncTransactionRunner {
   readonly #parts: AsyncTransactionParts;
+  readonly #writer: StoreWriter;
   readonly #open: OpenTransactions;
 
-  constructor(parts: AsyncTransactionParts) {
+  constructor(parts: AsyncTransactionParts, writer: StoreWriter) {
+    this.#writer = writer;
     this.#parts = parts;
     this.#open = new OpenTransactions(parts);
   }
@@ -82,7 +61,7 @@ export class AsyncTransactionRunner {
   async run(body: AnyAsyncBody, given: unknown): Promise<unknown> {
     if (typeof body !== 'function')
       throw new MemoirError('OptionInvalid', `the body of a transaction must be a function, got ${show(body)}`);
-    const options = resolveOptions(given, this.#parts.pinnedBytesMax);
+    const options = resolveOptions(given, this.#parts.settings.pinnedBytesMax);
     const call: Call = { body, options, taken: 0, erased: this.#parts.erasures.fromNow(), scanned: new Map() };
     const { times, firstMs } = options.retry;
     for (let runs = 1; ; runs++) {
@@ -106,20 +85,21 @@ export class AsyncTransactionRunner {
       const pacer = slicedPacer(platform, () => {
         if (signal?.aborted === true) throw abortedError(signal);
       });
-      call.scanned.set(name, await this.#parts.readPast(() => this.#parts.retained.archive!.scanStream(name, pacer)));
+      const read = new SlicedRead(this.#parts, undefined);
+      call.scanned.set(name, await read.run(() => this.#parts.retained.archive!.scanStream(name, pacer)));
     }
   }
 
   /** Runs the body once, and commits what it has written unless something that it has read has changed. */
   async #attempt(call: Call): Promise<Outcome> {
-    const { transactions, committer, classes, checkWritable, expirer } = this.#parts;
+    const { transactions, committer, classes, expirer } = this.#parts;
     const { signal, commit } = call.options;
-    checkWritable();
+    this.#writer.checkWritable();
     if (signal?.aborted === true) throw abortedError(signal);
-    transactions.expire();
+    expirer.deleteDue();
     const options = { ...commit, expect: afterOwnBatches(commit.expect, call.taken) };
     const { id, meta, isRepeated } = transactions.prepare(options);
-    if (isRepeated) return { committed: this.#parts.transact(() => undefined, { id }) };
+    if (isRepeated) return { committed: this.#writer.transactOnce(() => undefined, { id }) };
 
     const tx = new OpenAsyncTransaction({
       parts: this.#parts,
@@ -130,7 +110,7 @@ export class AsyncTransactionRunner {
     });
     const stopWatching = this.#open.add(tx, call.options);
     try {
-      const result = await tx.run(() => call.body(new classes.AsyncTransaction(tx)));
+      const result = await tx.run(() => call.body(new (classes.subclassOf(AsyncFacade))(tx)));
       const check = tx.check();
       const slice = new TimeSlice(SLICE_MS, platform);
       let conflict: ReadConflict | undefined;
@@ -139,7 +119,7 @@ export class AsyncTransactionRunner {
         if (slice.isOver()) await slice.pause();
       }
       // From here to the commit there is no `await`, so that no other transaction can run.
-      transactions.expire();
+      expirer.deleteDue();
       if (tx.failure !== undefined) throw tx.failure;
       while (conflict === undefined && !check.isDone) conflict = check.step();
       conflict ??= check.last() ?? erasedReads(this.#parts, tx);
@@ -153,7 +133,7 @@ export class AsyncTransactionRunner {
         return result;
       };
       const last = { ...commit, id, meta: call.erased().reduce((left, one) => one.meta(left), meta), expect };
-      return { committed: expirer.pauseDuring(() => this.#parts.transact(repeat, last)) };
+      return { committed: expirer.pauseDuring(() => this.#writer.transactOnce(repeat, last)) };
     } catch (error) {
       if (tx.conflict !== undefined) return { conflict: tx.conflict };
       // As with `transact`, the caller gets an error once the batches that the body may have read are in the log.
@@ -167,9 +147,9 @@ export class AsyncTransactionRunner {
 
   /** Takes a number in a batch of its own: a number that was only promised could be given out again after a crash. */
   #takeId(call: Call, name: string, options: unknown): number {
-    const { transactions, checkWritable, checkSequences } = this.#parts;
-    checkWritable();
-    checkSequences();
+    const { transactions } = this.#parts;
+    this.#writer.checkWritable();
+    this.#writer.checkSequences?.();
     let id = 0;
     transactions.append((tx) => {
       id = tx.nextId(name, options);

@@ -1,5 +1,6 @@
 import { tablesOf, type ReadSet } from '../../projections/queries/read-set.js';
-import { erasureConflict, lastErasure, type ErasureSource } from '../../txn/metadata/erases.js';
+import type { StoreParts } from '../../store/store-parts.js';
+import { erasureConflict, lastErasure } from '../../txn/metadata/erases.js';
 import type { ReadConflict } from './read-conflict.js';
 
 interface Reads {
@@ -11,9 +12,10 @@ interface Reads {
 
 /** Finds an erasure of what a transaction may have read. It changes old events without moving their streams. */
 export function erasedReads(
-  source: ErasureSource,
+  { pending, committer, log }: StoreParts,
   { offset, readSet, hasReadStream }: Reads,
 ): ReadConflict | undefined {
+  const source = { metadata: pending, committer, log };
   const erased = erasureConflict(source, offset, () => tablesOf(readSet.reads()));
   if (erased !== undefined)
     return { what: `batch ${erased.offset} erased values from ${erased.table}`, fields: erased };

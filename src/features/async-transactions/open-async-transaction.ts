@@ -3,7 +3,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import type { AnyEvent, Meta } from '../../log/batch.js';
-import type { MemoryLog } from '../../log/memory/memory-log.js';
+import { deleteRows } from '../../txn/writes/write-row.js';
 import { LoggedStream } from '../events/event-stream.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
 import { ReadSet } from '../../projections/queries/read-set.js';
@@ -11,12 +11,14 @@ import { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import { Engine } from '../../projections/tables/engine.js';
 import type { OpenStream } from '../events/emitted-events.js';
 import { seededRandom } from '../../txn/seeded-random.js';
+import type { EventParts } from '../events/events-feature.js';
 import { STREAMS_TABLE, type ReadRow } from '../events/stream-state/stream-tables.js';
 import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
-import type { TransactionRunnerParts } from '../../txn/transaction-runner.js';
-import { deleteRows } from '../references/delete-referrers.js';
 import { OpenTransaction, PublicTransaction } from '../../txn/transaction.js';
+import { eventsOf, TransactionEvents, truncationsOf } from '../events/transaction-events.js';
+import type { ExpiryParts } from '../expiry/expiry-feature.js';
+import type { ReferenceParts } from '../references/references-feature.js';
 import type { AsyncTransactionMembers } from './async-facade.js';
 import { AsyncTable, type AsyncTableContext } from './async-table.js';
 import { OwnWrites, type OwnTable } from './own-writes.js';
@@ -25,8 +27,10 @@ import type { TableState } from '../../projections/tables/table-state.js';
 import type { ReadConflict } from './read-conflict.js';
 import { StreamReads } from './stream-reads.js';
 
+export type OpenAsyncParts = EventParts & ReferenceParts & ExpiryParts;
+
 export interface AsyncTransactionStart {
-  readonly parts: TransactionRunnerParts & { readonly log: MemoryLog };
+  readonly parts: OpenAsyncParts;
   readonly id: string | undefined;
   readonly meta: Meta;
   /** The old events that earlier runs have asked for, by stream, if the log cannot be read synchronously. */
@@ -66,7 +70,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
   conflict: ReadConflict | undefined;
 
   constructor(start: AsyncTransactionStart) {
-    const { engine, log, committer, metadata } = start.parts;
+    const { engine, log, committer, pending } = start.parts;
     this.#start = start;
     this.version = committer.version;
     this.offset = committer.head;
@@ -77,7 +81,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     this.#indexes = indexesOf(engine);
     this.#reverts = committer.head > log.head ? committer.reverts : undefined;
     // Looked up each time: after a snapshot, the next event replaces the map.
-    const streams = { get: (stream: string) => metadata.streams.get(stream) };
+    const streams = { get: (stream: string) => pending.streams.get(stream) };
     this.#streams = new StreamReads(log, committer, streams, this.offset, (conflict) => {
       throw this.giveUp(conflict);
     });
@@ -153,8 +157,8 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
       else deleteRows(open, open.engine.tables.get(write.table)!, write.keys);
     }
     for (const { type, data, stream } of this.#own.tx.events ?? [])
-      open.emitted.emit(type, data, { stream }, 'normalize');
-    for (const [stream, before] of this.#own.tx.truncations ?? []) target.stream(stream).truncate(before);
+      eventsOf(open).emitted.emit(type, data, { stream }, 'normalize');
+    for (const [stream, before] of truncationsOf(this.#own.tx)) eventsOf(open).stream(stream).truncate(before);
   }
 
   end(): void {
@@ -198,13 +202,13 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
 
   emit(type: unknown, data: unknown, options?: { readonly stream?: unknown }): AnyEvent {
     this.assertOpen();
-    return this.#ownWrites().tx.emitted.emit(type, data, options);
+    return eventsOf(this.#ownWrites().tx).emitted.emit(type, data, options);
   }
 
   stream(name: unknown): TransactionStream {
     this.assertOpen();
     this.hasReadStream = true;
-    return this.#ownWrites().tx.stream(name);
+    return eventsOf(this.#ownWrites().tx).stream(name);
   }
 
   /** If the log cannot be read synchronously, a run that needs old events ends, and the next one gets them. */
@@ -224,9 +228,9 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
 
   #createOwnWrites(): OwnWrites {
     const { parts, id, meta } = this.#start;
-    const { engine, limits, events: definitions, streamState, development, clock, committer } = parts;
+    const { engine, settings, streamState, committer } = parts;
+    const { events: definitions, development, clock } = settings;
     const own = new Engine(new Map());
-    own.references = engine.references;
     own.begin();
     const rows: ReadRow = (name, key) => this.table(name, true).get(name === STREAMS_TABLE ? key[0] : key);
     const openStream: OpenStream = (...given) => this.#withOldEvents(parts.openStream(...given));
@@ -234,9 +238,17 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     const at = Math.max(Math.trunc(clock()), committer.lastAt);
     const { lineage, offset } = this;
     const labels = { lineage, offset: offset + 1, at, id, meta };
-    const tx = new OpenTransaction({ engine: own, limits, sequences: new Map(), events, development, ...labels });
-    // `AsyncTable` follows references itself, because it must first load the rows at their other ends.
-    tx.referenceChecks = 'none';
-    return new OwnWrites(own, tx, engine.definitionsAt(this.offset));
+    // No hooks for rows: `AsyncTable` follows references itself, because it must first load the rows at their ends.
+    const hooks = { openEvents: (open: OpenTransaction) => new TransactionEvents(open, events) };
+    const tx = new OpenTransaction({
+      engine: own,
+      limits: settings,
+      sequences: new Map(),
+      hooks,
+      development,
+      ...labels,
+    });
+    const references = settings.references.isEmpty ? undefined : settings.references;
+    return new OwnWrites(own, tx, references, engine.definitionsAt(this.offset));
   }
 }

@@ -5,6 +5,7 @@ import type { Engine } from '../../projections/tables/engine.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
+import type { References } from '../references/references.js';
 import { HiddenRanges } from './hidden-ranges.js';
 
 /** The effect of a statement: a row to store, or the keys of those to delete. */
@@ -61,6 +62,7 @@ export class OwnWrites {
   constructor(
     readonly engine: Engine,
     readonly tx: OpenTransaction,
+    readonly references: References | undefined,
     readonly definitions: ReadonlyMap<string, TableDefinition>,
   ) {}
 

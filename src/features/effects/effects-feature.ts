@@ -17,6 +17,7 @@ type Needed = StoreParts & { readonly settings: EffectSettings };
 export type EffectParts = Needed & Outboxes & { readonly erasures: Erasures };
 
 /** Stores what is due for effects with each batch. */
-export function addEffects({ settings: { outbox }, log, feed, views }: Needed): Outboxes {
+export function addEffects({ settings: { outbox }, log, feed, views, transactions }: Needed): Outboxes {
+  if (outbox !== undefined) transactions.hooks.add('storeEvents', (tx, changes) => outbox.record(tx, changes));
   return { outbox: outbox && new OutboxReader({ outbox, log, feed, views }) };
 }

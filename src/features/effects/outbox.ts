@@ -25,8 +25,9 @@ export class Outbox {
   }
 
   /** Stores what is due for the events of a transaction. Returns the given changes, followed by those of its tables. */
-  record(tx: OpenTransaction, changes: readonly AnyChange[], events: readonly AnyEvent[]): readonly AnyChange[] {
-    const { engine } = tx;
+  record(tx: OpenTransaction, changes: readonly AnyChange[]): readonly AnyChange[] {
+    const { engine, events } = tx;
+    if (events === undefined) return changes;
     const { savepoint } = engine;
     let id: string | undefined;
     for (const [i, event] of events.entries()) {

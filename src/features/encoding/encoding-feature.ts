@@ -44,6 +44,7 @@ export interface EncodingParts extends StoreParts, Encodings {
   readonly settings: StoreSettings & EncodingSettings;
   readonly log: EncodedLog;
   readonly metadata: StoredMetadata;
+  readonly pending: StoredMetadata;
   readonly allMetadata: readonly StoredMetadata[];
 }
 

@@ -1,6 +1,9 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableSchema } from '../../codecs/schema/store-schema.js';
 import { tableLabel } from '../../codecs/values/state-hash.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
+import { currentProjections, streamPrefixesIn } from '../../txn/metadata/reserved-sequences.js';
 import { StoreMetadata, type CoreContent, type CoreStart } from '../../txn/metadata/store-metadata.js';
 import { StateHashHistory } from '../state-hashes/state-hash-history.js';
 import { UnknownTables } from './unknown-tables.js';
@@ -23,17 +26,42 @@ export class StoredMetadata extends StoreMetadata {
   lastPartial = 0;
   /** The readable batches that did so: their changes are incomplete. */
   readonly partial = new Set<number>();
+  /** The projections in the state that this began with, with their versions. */
+  storedProjections: readonly (readonly [string, number])[] = [];
+  /** The sequences that are settings. The map is replaced when one of them changes. */
+  settings: ReadonlyMap<string, number> = new Map();
+  /** The prefixes of the streams that are part of the state. */
+  streamPrefixes: readonly string[] = [];
+  readonly #durable: StoredMetadata | undefined;
 
   /** @param durable as in `StoreMetadata` */
   constructor(idWindow: number, hasHash = false, durable?: StoredMetadata) {
     super(idWindow, hasHash ? new StateHashHistory() : undefined, durable);
+    this.#durable = durable;
   }
 
   override reset(start: MetadataStart): void {
     this.partial.clear();
     this.#unknown = start.unknown;
     this.#unknownCaptured = true;
+    this.storedProjections = currentProjections(start.sequences);
+    this.#useSettings([...start.sequences].filter(([name]) => name.startsWith(SETTING_PREFIX)));
     super.reset(start);
+  }
+
+  override revert(batches: readonly AnyBatch[], pending: Iterable<AnyBatch>): void {
+    this.#useSettings(this.#durable!.settings);
+    super.revert(batches, pending);
+  }
+
+  override setSequence(name: string, last: number): void {
+    super.setSequence(name, last);
+    if (name.startsWith(SETTING_PREFIX)) this.#useSettings([...this.settings, [name, last]]);
+  }
+
+  #useSettings(settings: Iterable<readonly [string, number]>): void {
+    this.settings = new Map(settings);
+    this.streamPrefixes = streamPrefixesIn(this.settings);
   }
 
   override capture(): MetadataContent {

@@ -62,9 +62,10 @@ export function writeErasure(tx: OpenTransaction, { table, key, fields }: Erasur
 export function statementChanges(parts: ErasureParts, request: ErasureRequest): readonly AnyChange[] {
   const body = (tx: PublicTransaction): void => writeErasure(PublicTransaction.openOf(tx), request);
   // Rows that have expired by now have nothing to do with the erased one.
-  const { changes, violations } = parts.transactionParts.expirer.pauseDuring(() =>
-    parts.transactions.dryRun(body, {}),
-  ) as { readonly changes: readonly AnyChange[]; readonly violations: readonly MemoirError[] };
+  const { changes, violations } = parts.expirer.pauseDuring(() => parts.transactions.dryRun(body, {})) as {
+    readonly changes: readonly AnyChange[];
+    readonly violations: readonly MemoirError[];
+  };
   if (violations.length > 0) throw violations[0]!;
   return changes;
 }

@@ -4,7 +4,6 @@ import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../log
 import { ERASURE_SEQUENCE } from '../../txn/metadata/reserved-sequences.js';
 import { deferredError } from '../references/check-references.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
-import { quotaError } from '../quotas/quota-error.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import { byteSearch, rowSearch } from './byte-search.js';
 import { checkReplacements } from './check-replacements.js';
@@ -59,7 +58,7 @@ export class PreparedErasure {
     const { parts, request, history, projections } = attempt;
     const { table, key, fields } = request;
     const deletion = statementChanges(parts, request);
-    const referrers = new Referrers(parts.engine);
+    const referrers = new Referrers(parts.engine, parts.settings.references);
     const texts = await collectTexts(request, history);
     if (fields === undefined) await referrers.find(history, { table: table.name, key }, deletion);
     const prepared = new PreparedErasure(attempt, texts, referrers);
@@ -144,13 +143,13 @@ export class PreparedErasure {
     scrubber.last = offset;
     writeErasure(tx, request);
     const changes = engine.changes(changeOf);
-    const broken = engine.references && deferredError(tx, engine.references, changes);
+    const broken = deferredError(tx, parts.settings.references, changes);
     if (broken !== undefined) throw broken;
     parts.projector?.recordVersions(tx);
     const own = scrubber.batch(createBatch({ offset, at, id, meta: request.meta, changes, events: [] }));
     projections.write(tx, own, scrubber);
     for (const name of EVENT_COPIES) if (engine.tables.has(name)) eraseCopies(tx, name, scrubber);
-    const exceeded = engine.quotas && quotaError(engine, engine.quotas);
+    const exceeded = parts.quotas.error();
     if (exceeded !== undefined) throw exceeded;
     tx.recordSequence(ERASURE_SEQUENCE, offset);
     scrubber.checkWith(undefined);

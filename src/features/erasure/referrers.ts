@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import type { Engine } from '../../projections/tables/engine.js';
-import { referencedKey, type TableReference } from '../references/references.js';
+import { referencedKey, type References, type TableReference } from '../references/references.js';
 import { EVERYTHING, rowSearch } from './byte-search.js';
 import { rowId, type RowPatch } from './erasure-plan.js';
 import type { History } from './history.js';
@@ -37,13 +37,15 @@ type Changes = Pick<AnyBatch, 'offset' | 'changes'>;
  */
 export class Referrers {
   readonly #engine: Engine;
+  readonly #references: References;
   /** By `rowId`. */
   readonly #gone = new Map<string, GoneRow[]>();
   readonly #nulled = new Map<string, RowPatch>();
   /** Rows of which a version may still refer to a row that goes, by `rowId`. */
   readonly #kept = new Map<string, Referrer>();
 
-  constructor(engine: Engine) {
+  constructor(engine: Engine, references: References) {
+    this.#references = references;
     this.#engine = engine;
   }
 
@@ -60,8 +62,9 @@ export class Referrers {
 
   /** Reads the history once for each level of rows that were deleted apart. @param deletion what deleting it changes */
   async find(history: History, erased: Pick<RowPatch, 'table' | 'key'>, deletion: readonly AnyChange[]): Promise<void> {
-    const { references, tables } = this.#engine;
-    if (references?.hasTarget(erased.table) !== true) return;
+    const { tables } = this.#engine;
+    const references = this.#references;
+    if (!references.hasTarget(erased.table)) return;
     const isMigrated = references.all.some(({ table }) => tables.get(table)!.definition.isMigrated === true);
     for (let level = this.#add({ ...erased, deletedAt: undefined, range: {} }); level.length > 0;) {
       const ids = new Set(level.map(({ table, key }) => rowId(table, key)));
@@ -85,7 +88,7 @@ export class Referrers {
     if (this.#gone.size === 0) return false;
     return changes.some(({ table, key, before, after }) => {
       if (before === undefined && this.#gone.has(rowId(table, key))) return true;
-      return this.#engine.references!.from(table).some((reference) => {
+      return this.#references.from(table).some((reference) => {
         const [old, present] = [before, after].map((row) => targetOf(reference, row));
         return old !== present && [old, present].some((id) => id !== undefined && this.#gone.has(id));
       });
@@ -120,7 +123,7 @@ export class Referrers {
   #referrersIn({ offset, changes }: Changes): readonly Referrer[] {
     const all: Referrer[] = [];
     for (const { table, key, before, after } of changes) {
-      for (const reference of this.#engine.references!.from(table)) {
+      for (const reference of this.#references.from(table)) {
         const [old, target] = [targetOf(reference, before), targetOf(reference, after)];
         if (old === target) continue;
         const isDeleted = after === undefined;

@@ -1,8 +1,9 @@
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { WrittenOf } from '../../codecs/standard-schema/standard-types.js';
 import type { DomainEvent, Events } from '../../codecs/definitions/event-types.js';
-import { checkStreamPosition, type StreamExpectation } from '../../txn/expectation.js';
+import type { StreamExpectation } from '../../txn/expectation.js';
 import type { Emitter } from '../../txn/transaction-types.js';
+import { checkStreamPosition } from './stream-expectation.js';
 
 /** A domain event that has not been emitted yet: its type and data. */
 export type FactOf<E extends Events> = {

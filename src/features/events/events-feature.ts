@@ -1,7 +1,34 @@
-import type { EventDefinition } from './event.js';
+import type { Erasures } from '../../log/erasures.js';
+import type { EncodingParts } from '../encoding/encoding-feature.js';
+import { streamOpener, type OpenStream } from './emitted-events.js';
+import { checkStreamExpectation } from './stream-expectation.js';
+import { StreamState, type StreamStateSettings } from './stream-state/stream-state.js';
+import { rowsOf } from './stream-state/stream-tables.js';
+import { EmittingTransaction, TransactionEvents, type EventContext } from './transaction-events.js';
 
-export interface EventSettings {
-  readonly events: ReadonlyMap<string, EventDefinition>;
-  /** The prefixes of `streamsAsState`; undefined without that option. Its tables are among the definitions. */
-  readonly streamPrefixes: readonly string[] | undefined;
+export type EventSettings = Pick<StreamStateSettings, 'events' | 'streamPrefixes'>;
+
+interface EventStreams {
+  /** Opens a stream as transactions see it in the log. */
+  readonly openStream: OpenStream;
+  readonly streamState: StreamState;
+}
+
+type Needed = EncodingParts & { readonly settings: StreamStateSettings; readonly erasures: Erasures };
+export type EventParts = Needed & EventStreams;
+
+/** Lets transactions emit events, and read, truncate and expect their streams. */
+export function addEvents(parts: Needed): EventStreams {
+  const { settings, engine, pending, classes } = parts;
+  const { hooks } = parts.transactions;
+  const openStream = streamOpener(parts.retained, parts.committer, parts.erasures);
+  const streamState = new StreamState(settings, pending);
+  const rows = rowsOf(engine);
+  const context: EventContext = { definitions: settings.events, metadata: pending, openStream, streamState, rows };
+  classes.extendTransaction(EmittingTransaction);
+  hooks.checkExpectation = (expected) => checkStreamExpectation(expected, context);
+  hooks.openEvents = (tx) => new TransactionEvents(tx, context);
+  if (streamState.hasTables) hooks.add('storeEvents', (tx, changes) => streamState.record(tx, changes));
+  hooks.add('stamp', (tx) => streamState.recordPrefixes(tx));
+  return { openStream, streamState };
 }

@@ -1,10 +1,10 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Abort } from '../../platform/abort.js';
-import type { StoreParts } from '../../store/store-parts.js';
 import type { ReadOptions } from '../past-states/past-types.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
 import { checkStream } from './emitted-events.js';
 import { LoggedStream, type EventStream } from './event-stream.js';
+import type { EventParts } from './events-feature.js';
 import { visibleRows } from './stream-state/stream-tables.js';
 
 export interface StreamMethods<E extends Events> {
@@ -15,16 +15,16 @@ export interface StreamMethods<E extends Events> {
 }
 
 /** Implements `stream`. `stream` reads from `logged` the events that are not part of the state. */
-export function openStream(parts: StoreParts, name: unknown) {
+export function openStream(parts: EventParts, name: unknown) {
   parts.liveQueries.refuseUntrackedRead();
   checkStream(name);
-  const { retained: log, metadata, transactionParts } = parts;
+  const { retained: log, metadata, streamState } = parts;
   const logged = new LoggedStream({ log, name, head: metadata.streams.get(name) ?? 0, tail: [] });
-  return { logged, stream: transactionParts.streamState.open(logged, visibleRows(parts)) };
+  return { logged, stream: streamState.open(logged, visibleRows(parts)) };
 }
 
 /** Implements `streamAsync`. */
-export async function scanStream(parts: StoreParts, name: unknown, signal: Abort | undefined) {
+export async function scanStream(parts: EventParts, name: unknown, signal: Abort | undefined) {
   const { stream, logged } = openStream(parts, name);
   const { archive } = parts.retained;
   await new SlicedRead(parts, signal).run(function* (pacer) {

@@ -1,3 +1,5 @@
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import { compareStrings } from '../../codecs/keys/key.js';
 import { invalidDefinition as invalid } from '../../platform/errors.js';
 import type { TableReference } from '../references/references.js';
 
@@ -5,13 +7,11 @@ import type { TableReference } from '../references/references.js';
  * Refuses references that would keep a row from being deleted when it expires: those to its table, and those to the
  * tables whose rows are deleted together with it.
  *
+ * @param expiring the names of the tables whose rows expire
  * @throws `DefinitionInvalid`
  */
-export function checkExpiringTables(
-  expiring: readonly { readonly name: string }[],
-  references: readonly TableReference[],
-): void {
-  for (const { name } of expiring) {
+export function checkExpiringTables(expiring: readonly string[], references: readonly TableReference[]): void {
+  for (const name of expiring) {
     const deleted = new Set([name]);
     for (const target of deleted) {
       for (const reference of references) {
@@ -26,4 +26,9 @@ export function checkExpiringTables(
       }
     }
   }
+}
+
+/** The names of the tables whose rows expire, sorted. */
+export function expiringNames(definitions: ReadonlyMap<string, TableDefinition>): readonly string[] {
+  return [...definitions].flatMap(([name, { expires }]) => (expires === undefined ? [] : [name])).sort(compareStrings);
 }

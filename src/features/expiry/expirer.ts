@@ -1,15 +1,22 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import { compareStrings } from '../../codecs/keys/key.js';
 import { isStackFull } from '../../platform/stack-guard.js';
 import type { Engine } from '../../projections/tables/engine.js';
-import type { ExpiringTable } from './expiring-table.js';
+import type { Committer } from '../../txn/commit/committer.js';
+import { NO_OPTIONS, type AnyBody, type TransactionRunner } from '../../txn/transaction-runner.js';
+import { deleteRows } from '../../txn/writes/write-row.js';
+import { ExpiringTable } from './expiring-table.js';
 import type { TableState } from '../../projections/tables/table-state.js';
-import { deleteRows } from '../references/delete-referrers.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { ExpiryClock, type ExpiryClockParts } from './expiry-clock.js';
+import { expiryIndexName } from './expiry-index.js';
 import { stuckRowError, StuckRowGuard, type StuckRow } from './stuck-rows.js';
 
 export interface ExpirerParts extends ExpiryClockParts {
   readonly engine: Engine;
+  readonly transactions: TransactionRunner;
+  readonly committer: Committer;
   /** `transactions` if rows may only be deleted by the next transaction, and by its time. */
   readonly expiry: 'timer' | 'transactions';
 }
@@ -20,9 +27,14 @@ const ROWS_MAX = 1024;
 /** A batch that only deletes expired rows ends when it has as many changes, or this size in bytes. */
 const BYTES_MAX = 2 ** 20;
 
+/** The body of a transaction that only deletes expired rows. */
+const NO_BODY: AnyBody = () => undefined;
+
 /** Deletes rows that have expired, within transactions. */
 export class Expirer {
   readonly #parts: ExpirerParts;
+  /** Sorted by name, whatever the order of the definitions: it determines the order of changes in batches. */
+  #tables: readonly ExpiringTable[] = [];
   #clock: ExpiryClock | undefined;
   /** When the next row expired, as of the last call of `next`. */
   #next = Infinity;
@@ -36,8 +48,44 @@ export class Expirer {
     this.#parts = parts;
   }
 
-  get isPaused(): boolean {
-    return this.#isPaused;
+  /** False if no rows can expire, or if the store only applies batches. */
+  get isActive(): boolean {
+    return this.#tables.length > 0;
+  }
+
+  /** Lets the rows of these tables expire, too, as their definitions say. */
+  enforce(definitions: ReadonlyMap<string, TableDefinition>): void {
+    const others = this.#tables.filter(({ name }) => !definitions.has(name));
+    const added = [...definitions].flatMap(([name, { expires }]) =>
+      expires === undefined ? [] : [new ExpiringTable(name, expiryIndexName(expires))],
+    );
+    this.#tables = [...others, ...added].sort((a, b) => compareStrings(a.name, b.name));
+    if (!this.isActive) return;
+    const { hooks } = this.#parts.transactions;
+    // A transaction that expects a state must not find rows in it that have expired.
+    hooks.beforeTransaction = (body, hasExpectations) =>
+      body === NO_BODY ? undefined : this.deleteDue(hasExpectations ? 0 : this.#rowsMax);
+    hooks.beforeBody = (tx, body) => this.expire(tx, body === NO_BODY);
+  }
+
+  /**
+   * Deletes expired rows in batches of their own, until only some are left.
+   *
+   * @param left how many may be left
+   * @param batches the most batches to make
+   * @returns the time at which no more than those are due; undefined if no rows can expire
+   */
+  deleteDue(left = 0, batches = Infinity): number | undefined {
+    if (!this.isActive || this.#isPaused) return undefined;
+    const { transactions, committer } = this.#parts;
+    for (let made = 0; ; made++) {
+      const at = transactions.now();
+      // If the clock has jumped, `onError` is called, which may write to the store.
+      if (made === batches || !this.#hasMore(left, at)) return Math.max(at, committer.lastAt);
+      const { appended } = transactions.run(NO_BODY, NO_OPTIONS) as { readonly appended?: false };
+      // The others cannot be deleted.
+      if (appended === false) return at;
+    }
   }
 
   /** Lets transactions run that must find the rows which were there a moment ago. */
@@ -51,7 +99,7 @@ export class Expirer {
   }
 
   /** The most due rows that a transaction deletes in its own batch. */
-  get rowsMax(): number {
+  get #rowsMax(): number {
     return this.#parts.expiry === 'timer' ? ROWS_MAX : Infinity;
   }
 
@@ -59,7 +107,7 @@ export class Expirer {
   next(): number {
     const { engine, expiry } = this.#parts;
     let next = Infinity;
-    for (const table of engine.expiring ?? []) next = Math.min(next, table.next(engine.tables));
+    for (const table of this.#tables) next = Math.min(next, table.next(engine.tables));
     if (this.#next === Infinity && next < Infinity && expiry === 'timer') {
       this.#clock ??= new ExpiryClock(this.#parts);
       this.#clock.follow();
@@ -68,11 +116,11 @@ export class Expirer {
   }
 
   /** True if more rows than this are due at the time of a transaction. */
-  hasMore(rows: number, at: number): boolean {
+  #hasMore(rows: number, at: number): boolean {
     if (this.next() > at || rows === Infinity) return false;
     const { engine } = this.#parts;
     const time = this.timeFor(at);
-    return engine.expiring!.reduce((sum, table) => sum + table.count(engine.tables, time), 0) > rows;
+    return this.#tables.reduce((sum, table) => sum + table.count(engine.tables, time), 0) > rows;
   }
 
   /** Notices a jump of the clock. Call it now and then. */
@@ -99,7 +147,7 @@ export class Expirer {
     const time = this.timeFor(tx.at);
     const { bytes, changes } = tx;
     const deleted = { bytes: 0, changes: 0 };
-    for (const expiring of engine.expiring!) {
+    for (const expiring of this.#tables) {
       const table = engine.tables.get(expiring.name)!;
       for (const slot of dueSlots(expiring, table, engine.tables, time)) {
         if (isPortion && (deleted.changes >= ROWS_MAX || deleted.bytes >= BYTES_MAX)) break;
@@ -110,7 +158,7 @@ export class Expirer {
       }
     }
     [tx.bytes, tx.changes] = [bytes, changes];
-    tx.expired = { writes: isPortion ? 0 : engine.savepoint, bytes: deleted.bytes };
+    tx.housekeeping = { writes: isPortion ? 0 : engine.savepoint, bytes: deleted.bytes };
     tx.readSet = this.guard(tx.version);
   }
 

@@ -1,7 +1,5 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import type { Codec } from '../../codecs/values/codec.js';
-import { checkIndex } from '../../codecs/definitions/check-index.js';
-import { compileIndex, type IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import { keyTypesOf } from '../../codecs/definitions/key-types.js';
 import { checkField, type RowFields } from '../../codecs/definitions/row-fields.js';
 
@@ -14,15 +12,4 @@ export function checkExpires(value: unknown, codec: Codec, fields: RowFields): s
   if (isTime) return value as string;
   const found = types.length === 0 ? 'has no values' : `is ${types.join(' or ')}`;
   throw invalid('expires', `must name a field of Dates, or one of milliseconds, but ${show(value)} ${found}`);
-}
-
-/** The index that has the rows of a table in the order in which they expire. Rows without a time are not in it. */
-export function expiryIndex(field: string, fields: RowFields): IndexDefinition {
-  const isNullable = fields.byName.get(field)!.some(({ codec }) => codec.is(null));
-  const name = expiryIndexName(field);
-  return compileIndex(name, checkIndex(name, { on: [field], sparse: isNullable ? 'null' : true }, fields));
-}
-
-export function expiryIndexName(field: string): string {
-  return `expires.${field}`;
 }

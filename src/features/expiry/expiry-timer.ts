@@ -1,9 +1,9 @@
-import type { FullParts } from '../../full-store/full-parts.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { platform } from '../../platform/platform.js';
 import { isThenable } from '../../platform/promises.js';
 import { seededRandom } from '../../txn/seeded-random.js';
 import type { StoreWriter } from '../../store/store-writer.js';
+import type { ExpiryParts } from './expiry-feature.js';
 
 /**
  * The longest time between two looks at the clock, in ms: it can be set, and timers stand still while a machine is
@@ -19,7 +19,7 @@ const SPREAD_MS = 200;
 
 /** Deletes rows as soon as they expire, while no transaction does. */
 export class ExpiryTimer implements Listener {
-  readonly #parts: FullParts;
+  readonly #parts: ExpiryParts;
   readonly #writer: StoreWriter;
   readonly #spreadMs: number;
   /** When the timer was set, and when it ends, by the clock of the store. */
@@ -33,7 +33,7 @@ export class ExpiryTimer implements Listener {
   /** Until then, by the same clock, rows that have expired remain. */
   #resumeAt = -Infinity;
 
-  constructor(parts: FullParts, writer: StoreWriter) {
+  constructor(parts: ExpiryParts, writer: StoreWriter) {
     this.#parts = parts;
     this.#writer = writer;
     this.#spreadMs = writer.checkSequences === undefined ? 0 : SPREAD_MS * seededRandom(platform.lineage())();
@@ -56,15 +56,15 @@ export class ExpiryTimer implements Listener {
 
   /** Lets rows expire by the present time, after the clock has jumped to it. */
   confirmClock(): void {
-    const { transactions, transactionParts } = this.#parts;
-    transactionParts.expirer.confirmClock(transactions.now());
+    const { transactions, expirer } = this.#parts;
+    expirer.confirmClock(transactions.now());
     this.#resumeAt = -Infinity;
     this.#schedule();
   }
 
   #schedule(): void {
-    const { transactionParts, committer, settings } = this.#parts;
-    const next = transactionParts.expirer.next();
+    const { expirer, committer, settings } = this.#parts;
+    const next = expirer.next();
     if (next === Infinity || this.#isRunning || this.#isClosed) return;
     const now = settings.clock();
     // The time of a transaction can be ahead of the clock, if that was set back.
@@ -88,17 +88,17 @@ export class ExpiryTimer implements Listener {
 
   /** Deletes what is due, in one batch. If that is not all, the event loop has a turn before the next one. */
   async #deleteDue(): Promise<void> {
-    const { committer, transactions, transactionParts, settings } = this.#parts;
+    const { committer, transactions, expirer, settings } = this.#parts;
     this.#end = Infinity;
-    transactionParts.expirer.checkClock(transactions.now());
+    expirer.checkClock(transactions.now());
     this.#isRunning = true;
     const { head } = committer;
     let pauseMs = 0;
     if (!this.#isWritable()) {
       pauseMs = WRITABLE_MS;
-    } else if (transactionParts.expirer.next() <= transactions.now()) {
+    } else if (expirer.next() <= transactions.now()) {
       try {
-        const committed = this.#writer.commit(() => transactions.expire(0, 1));
+        const committed = this.#writer.commit(() => expirer.deleteDue(0, 1));
         // A test that advances fake timers synchronously needs the next timer to be set at once.
         if (isThenable(committed)) await committed;
         // The clock has jumped, or the rows cannot be deleted, which has been reported.

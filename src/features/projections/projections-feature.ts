@@ -1,5 +1,6 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { isCount } from '../../store/store-settings.js';
+import { versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { EventSettings } from '../events/events-feature.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';
 import { IncompleteStates } from './build/incomplete-states.js';
@@ -26,12 +27,23 @@ export type ProjectionParts = Needed & Projections;
 
 /** Folds projections in each transaction. @param known the gaps that recovery has found */
 export function addProjections(parts: Omit<Needed, 'reconstruction'>, known: ProjectionGaps | undefined): Projections {
-  const { settings, log, metadata, views } = parts;
+  const { settings, log, metadata, pending, views } = parts;
   const { projections } = settings;
   const projector = projections.length === 0 ? undefined : new Projector(projections, settings);
   const gaps = known ?? new ProjectionGaps(projections);
   const incomplete = new IncompleteStates({ log, metadata, projections, check: gaps.check.bind(gaps) });
-  Object.assign(parts.transactionParts, { projector });
+  const { hooks } = parts.transactions;
+  if (projector !== undefined) {
+    hooks.derive = (tx, changes) => {
+      projector.recordVersions(tx);
+      return projector.fold(tx, changes, tx.events ?? []);
+    };
+  }
+  // Marks the projections as outdated that the state has and this store does not define, even if it defines none.
+  hooks.add('stamp', (tx) => {
+    for (const [projection, version] of pending.storedProjections)
+      if (projector?.has(projection) !== true) tx.setSequence(versionSequence(projection), -version);
+  });
   views.tableCheck = () => incomplete.tableCheck();
   return { projector, gaps, incomplete };
 }

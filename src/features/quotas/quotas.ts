@@ -1,5 +1,9 @@
 import type { Quota } from '../../codecs/definitions/table-types.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { Engine } from '../../projections/tables/engine.js';
 import type { TableState } from '../../projections/tables/table-state.js';
+import type { TransactionRunner } from '../../txn/transaction-runner.js';
 
 /** How much of a limit is used, including transactions that wait for the log. */
 export interface QuotaStats {
@@ -10,44 +14,70 @@ export interface QuotaStats {
   readonly actual: number;
 }
 
-/** A limit that the running transaction exceeds. `actual` is the size before it. */
-export interface ExceededQuota extends QuotaStats {
-  /** What the transaction adds. */
-  readonly added: number;
-}
-
 type TableStates = ReadonlyMap<string, TableState>;
 
-/** The limits of a store and its tables. */
+/** The limits that the transactions of a store adhere to. A store that only applies batches has none. */
 export class Quotas {
-  readonly #limits: Omit<QuotaStats, 'actual'>[] = [];
+  readonly #engine: Engine;
+  readonly #hooks: TransactionRunner['hooks'];
+  #limits: Omit<QuotaStats, 'actual'>[] = [];
+
+  constructor(engine: Engine, { hooks }: TransactionRunner) {
+    this.#engine = engine;
+    this.#hooks = hooks;
+  }
+
+  /** Replaces all limits by those of a store and its tables. */
+  enforce(ofStore: Quota | undefined, definitions: ReadonlyMap<string, TableDefinition>): void {
+    this.clear();
+    this.add(undefined, ofStore);
+    for (const [name, { limits }] of definitions) this.add(name, limits);
+  }
+
+  clear(): void {
+    this.#limits = [];
+    this.#hooks.checkState = undefined;
+  }
 
   /** @param table undefined for the whole store */
   add(table: string | undefined, quota: Quota | undefined): void {
     for (const unit of ['rows', 'bytes'] as const) {
       const limit = quota?.[unit];
-      if (limit !== undefined) this.#limits.push({ table, unit, limit });
+      if (limit === undefined) continue;
+      this.#limits.push({ table, unit, limit });
+      this.#hooks.checkState = () => this.error();
     }
   }
 
-  get isEmpty(): boolean {
-    return this.#limits.length === 0;
+  stats(): readonly QuotaStats[] {
+    return this.#limits.map((one) => ({ ...one, actual: sumOf(this.#engine.tables, one, sizeWithRunning) }));
   }
 
-  stats(tables: TableStates): readonly QuotaStats[] {
-    return this.#limits.map((one) => ({ ...one, actual: sumOf(tables, one, sizeWithRunning) }));
-  }
-
-  /** A limit that the running transaction exceeds. One that only shrinks the tables exceeds none. */
-  exceeded(tables: TableStates): ExceededQuota | undefined {
+  /** The error if the running transaction exceeds a limit. One that only shrinks the tables exceeds none. */
+  error(): MemoirError | undefined {
+    const { tables } = this.#engine;
     for (const one of this.#limits) {
       const size = sumOf(tables, one, sizeWithRunning);
       if (size <= one.limit) continue;
       const actual = sumOf(tables, one, sizeBefore);
-      if (size > actual) return { ...one, actual, added: size - actual };
+      if (size > actual) return quotaError({ ...one, actual }, size - actual);
     }
     return undefined;
   }
+}
+
+/** Makes a table count the size of its rows, if a limit of its own or of the store needs that. */
+export function withMeasuredRows(definition: TableDefinition, ofStore: Quota | undefined): TableDefinition {
+  return (ofStore?.bytes ?? definition.limits?.bytes) === undefined ? definition : { ...definition, isMeasured: true };
+}
+
+function quotaError({ table, unit, limit, actual }: QuotaStats, added: number): MemoirError {
+  return new MemoirError(
+    'BatchTooLarge',
+    `${table ?? 'the store'} has ${actual} ${unit}, the transaction adds ${added}, and limits.${unit} is ${limit}: ` +
+      'delete rows first, or raise the limit',
+    { reason: 'QuotaExceeded', ...(table !== undefined && { table }), limit, actual, requested: added },
+  );
 }
 
 type SizeOf = (table: TableState, unit: QuotaStats['unit']) => number;

@@ -20,12 +20,13 @@ type Tables = Engine['tables'];
 
 /** Checks the references of a row that a statement has written. @throws `RowInvalid` */
 export function checkWrittenRow(
-  { engine: { tables, references }, readSet }: Pick<WriteContext, 'engine' | 'readSet'>,
+  { engine: { tables }, readSet }: Pick<WriteContext, 'engine' | 'readSet'>,
+  references: References,
   table: TableState,
   before: Row | undefined,
   row: Row,
 ): void {
-  for (const reference of references?.from(table.name) ?? []) {
+  for (const reference of references.from(table.name)) {
     if (readSet !== undefined && (before === undefined || !isSameReference(reference, before, row))) {
       const key = referencedKey(reference, row);
       if (key !== undefined) readSet.add(tables.get(reference.target)!.primary, prefixInterval(key));
@@ -46,12 +47,12 @@ export function referrerError(tables: Tables, reference: TableReference, key: Ke
 
 /** Checks the references that were not checked at each statement, by the net changes of a transaction. */
 export function deferredError(
-  { engine, referenceChecks }: Pick<WriteContext, 'engine' | 'referenceChecks'>,
+  { engine, constraintChecks }: Pick<WriteContext, 'engine' | 'constraintChecks'>,
   references: References,
   changes: readonly AnyChange[],
 ): MemoirError | undefined {
   const { tables } = engine;
-  const isForAll = referenceChecks === 'end';
+  const isForAll = constraintChecks === 'end';
   if (!isForAll && !references.hasDeferrable) return undefined;
   for (const { table, key, before, after } of changes) {
     for (const reference of after === undefined ? references.to(table) : references.from(table)) {

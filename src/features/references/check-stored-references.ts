@@ -1,4 +1,3 @@
-import type { FullSettings } from '../../full-store/full-settings.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices } from '../../platform/time-slices.js';
@@ -55,9 +54,9 @@ export function* checkStoredReferences(
 /** Does the same in time slices. @throws (rejects) `RowInvalid` */
 export async function checkReferencesInSlices(
   { tables }: Engine,
-  { constraints, onError }: Pick<FullSettings, 'constraints' | 'onError'>,
+  { references, onError }: { readonly references: References; readonly onError: (error: unknown) => void },
 ): Promise<void> {
-  const check = checkStoredReferences(tables, constraints.references, onError);
+  const check = checkStoredReferences(tables, references, onError);
   for await (const _ of inSlices(check, SLICE_MS, platform));
 }
 

@@ -8,13 +8,6 @@ import type { WriteContext } from '../../txn/writes/write-context.js';
 import { removeRow, writeRow } from '../../txn/writes/write-row.js';
 import { referrerError } from './check-references.js';
 
-/** Deletes the rows with these keys and applies the `onDelete` of references to them. The caller undoes a failure. */
-export function deleteRows(tx: WriteContext, table: TableState, keys: readonly Key[]): void {
-  for (const key of keys) removeRow(tx, table, table.slotOf(key));
-  const { references } = tx.engine;
-  if (references !== undefined && tx.referenceChecks !== 'none') deleteReferrers(tx, references, table, keys);
-}
-
 /**
  * Does what references demand when a statement has deleted rows: deletes or changes the rows that refer to them, and
  * those that refer to these, then checks that nothing refers to a deleted row any more.

@@ -3,28 +3,25 @@ import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { ReferenceDefinition } from './check-reference.js';
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
-import { expiryIndex } from '../expiry/expiry-definition.js';
 import { keyTypesOf } from '../../codecs/definitions/key-types.js';
-import { rowFields } from '../../codecs/definitions/row-fields.js';
 import { compileAddedIndex, definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
-import type { Table } from '../../codecs/definitions/table-types.js';
-import type { ProjectionDefinition } from '../projections/definition/projection.js';
-import type { TableReference } from './references.js';
+import type { Table, Tables } from '../../codecs/definitions/table-types.js';
+import { References, type TableReference } from './references.js';
 
 /** The tables of a store that references can name. */
-export interface LinkableTables {
+interface LinkableTables {
   readonly tables: ReadonlyMap<string, Table>;
-  readonly projections: readonly ProjectionDefinition[];
+  readonly projections: readonly { readonly name: string; readonly tables: ReadonlyMap<string, TableDefinition> }[];
 }
 
 export interface LinkedTable {
-  /** With the indexes that the references and `expires` need. */
+  /** With the indexes that the references need. */
   readonly definition: TableDefinition;
   readonly references: readonly TableReference[];
 }
 
 /** Finds the tables that the references of a table name, and indexes for them. @throws `DefinitionInvalid` */
-export function linkTable(table: string, definition: TableDefinition, store: LinkableTables): LinkedTable {
+function linkTable(table: string, definition: TableDefinition, store: LinkableTables): LinkedTable {
   const indexes = [...definition.indexes];
   const references = definition.references.map((reference): TableReference => {
     const { name, fields, onDelete, deferrable, existing } = reference;
@@ -35,13 +32,6 @@ export function linkTable(table: string, definition: TableDefinition, store: Lin
       fittingIndex(fields, indexes, definition.primaryKey) ?? addIndex(path, reference, definition, indexes);
     return { name, fields, onDelete, deferrable, existing, table, target, ...index };
   });
-  const { codec, expires } = definition;
-  if (expires !== undefined) {
-    const index = expiryIndex(expires, rowFields(codec));
-    if (indexes.some(({ name }) => name === index.name))
-      throw invalid(`tables.${table}.expires`, `needs an index that is called ${index.name}: rename yours`);
-    indexes.push(index);
-  }
   const hasNewIndexes = indexes.length > definition.indexes.length;
   return { definition: hasNewIndexes ? { ...definition, indexes } : definition, references };
 }
@@ -120,4 +110,34 @@ function checkKeyTypes(
     const types = `${[...held].join(' or ')}, but ${primaryKey[i]} is ${[...wanted].join(' or ')}`;
     throw invalid(`${path}.fields`, `the types differ: ${field} is ${types}`);
   });
+}
+
+/** Links the tables of a store one by one, and collects their references. */
+export class TableLinker {
+  readonly references = new References();
+  readonly #tables: Map<string, Table>;
+  readonly #projections: LinkableTables['projections'];
+
+  constructor(tables: Tables, projections: LinkableTables['projections']) {
+    this.#tables = new Map(Object.entries(tables));
+    this.#projections = projections;
+  }
+
+  /** Adds the references of a table that the store begins with. Returns it with the indexes that they need. */
+  define(name: string, definition: TableDefinition): TableDefinition {
+    const linked = linkTable(name, definition, { tables: this.#tables, projections: this.#projections });
+    for (const reference of linked.references) this.references.add(reference);
+    return linked.definition;
+  }
+
+  /** Links a table that is to be added to a running store, and changes nothing. @throws `DefinitionInvalid` */
+  link(name: string, table: Table): LinkedTable {
+    const tables = new Map([...this.#tables, [name, table] as const]);
+    return linkTable(name, definitionOf(name, table), { tables, projections: this.#projections });
+  }
+
+  addTable(name: string, table: Table, { references }: LinkedTable): void {
+    this.#tables.set(name, table);
+    for (const reference of references) this.references.add(reference);
+  }
 }

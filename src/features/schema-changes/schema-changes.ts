@@ -1,21 +1,25 @@
-import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
+import { checkTableName } from '../../codecs/definitions/check-table-name.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { Table } from '../../codecs/definitions/table-types.js';
+import { compileAddedIndex } from '../../codecs/definitions/table.js';
+import type { Abort } from '../../platform/abort.js';
+import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { createIndex } from '../../projections/tables/create-index.js';
-import { expiryIndexName } from '../expiry/expiry-definition.js';
-import { compileAddedIndex } from '../../codecs/definitions/table.js';
-import { checkTableName } from '../../codecs/definitions/check-table-name.js';
-import type { Table } from '../../codecs/definitions/table-types.js';
-import type { Abort } from '../../platform/abort.js';
-import { IndexBuild } from './index-build.js';
 import type { TableState } from '../../projections/tables/table-state.js';
+import { checkExpiringTables, expiringNames } from '../expiry/check-expiring-tables.js';
+import type { ExpiryParts } from '../expiry/expiry-feature.js';
+import { expiryIndexName, withExpiryIndex } from '../expiry/expiry-index.js';
 import type { ProjectionParts } from '../projections/projections-feature.js';
+import type { QuotaParts } from '../quotas/quotas-feature.js';
+import { withMeasuredRows } from '../quotas/quotas.js';
 import { checkAddedRows } from '../references/check-added-rows.js';
-import type { TableConstraints } from '../../full-store/table-constraints.js';
+import { enforceReferences, type ReferenceParts } from '../references/references-feature.js';
+import { IndexBuild } from './index-build.js';
 import { IndexChanges } from './index-changes.js';
 
-export type SchemaChangesParts = ProjectionParts & { readonly settings: { readonly constraints: TableConstraints } };
+export type SchemaChangesParts = ProjectionParts & ReferenceParts & QuotaParts & ExpiryParts;
 
 /** Options of `addIndex`. */
 export interface AddIndexOptions {
@@ -87,7 +91,7 @@ export class SchemaChanges {
     if (index.plan.name === PRIMARY) {
       throw invalidDefinition(`indexes.${PRIMARY}`, `the primary key of table ${table} cannot be dropped`);
     }
-    const user = this.#parts.engine.references?.from(table).find((reference) => reference.index === name);
+    const user = this.#parts.settings.references.from(table).find((reference) => reference.index === name);
     if (user !== undefined) {
       const advice = `keep it, or define the table with another index that begins with ${user.fields.join(', ')}`;
       throw invalidDefinition(`indexes.${name}`, `the reference ${user.name} of ${table} needs this index: ${advice}`);
@@ -106,15 +110,22 @@ export class SchemaChanges {
   /** Adds an empty table. @param rows the rows that it will get, which are checked against its references */
   addTable(name: string, table: Table, rows: readonly Row[]): void {
     this.#checkCallable();
-    const { engine, settings, onTableAdded } = this.#parts;
-    const { constraints, onError } = settings;
+    const { engine, settings, quotas, expirer, onTableAdded } = this.#parts;
+    const { linker, limits, onError } = settings;
     checkTableName(name);
     if (engine.tables.has(name))
       throw invalidDefinition(`tables.${name}`, 'the store already has this table: choose another name');
-    const linked = constraints.link(name, table);
-    checkAddedRows(engine, name, linked, rows, onError);
-    engine.addTable(name, constraints.addTable(name, table, linked));
-    constraints.enforceIn(engine);
+    const linked = linker.link(name, table);
+    const definition = withMeasuredRows(withExpiryIndex(name, linked.definition), limits);
+    const added = new Map([[name, definition]]);
+    const expiring = [...expiringNames(engine.definitions), ...expiringNames(added)];
+    checkExpiringTables(expiring, [...linker.references.all, ...linked.references]);
+    checkAddedRows(engine, name, { ...linked, definition }, rows, onError);
+    linker.addTable(name, table, linked);
+    engine.addTable(name, definition);
+    enforceReferences(this.#parts);
+    quotas.add(name, definition.limits);
+    expirer.enforce(added);
     onTableAdded(name);
   }
 

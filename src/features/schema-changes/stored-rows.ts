@@ -38,7 +38,7 @@ export function insertStoredRows(parts: EncodingParts, writer: StoreWriter, name
   if (rows.length === 0) return;
   const appended = writer.commit(() =>
     parts.transactions.append((tx) => {
-      tx.referenceChecks = 'none';
+      tx.constraintChecks = 'none';
       for (const row of rows) tx.writer(name).insert(row);
       return tx.engine.changes(changeOf);
     }, {}),

@@ -1,13 +1,15 @@
-import type { FullParts } from '../../full-store/full-parts.js';
-import { Quotas } from '../quotas/quotas.js';
 import { limitSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
+import type { EncodingParts } from '../encoding/encoding-feature.js';
+import type { QuotaParts } from '../quotas/quotas-feature.js';
 
 /**
  * The limits that can decide the outcome of a transaction, by name: those of `Limits`, `filterRows`, `rows` and `bytes`
  * of the store, and `rows.<table>` and `bytes.<table>`. What has no limit is absent.
  */
 export type NamedLimits = Readonly<Record<string, number>>;
+
+type LimitParts = EncodingParts & QuotaParts;
 
 /** The value of the sequence of a limit that was lifted. */
 const NO_LIMIT = -1;
@@ -19,16 +21,16 @@ const FIRST = 'rowBytesMax';
 export class LoggedLimits {
   /** Those of the options. */
   readonly own: NamedLimits;
-  readonly #parts: FullParts;
+  readonly #parts: LimitParts;
   #adopted: ReadonlyMap<string, number> | undefined;
 
-  constructor(parts: FullParts) {
+  constructor(parts: LimitParts) {
     this.#parts = parts;
-    const { engine, settings } = parts;
+    const { settings } = parts;
     const { rowBytesMax, batchChangesMax, batchBytesMax, filterRows } = settings;
-    const quotas = (engine.quotas?.stats(engine.tables) ?? []).map(
-      ({ table, unit, limit }) => [table === undefined ? unit : `${unit}.${table}`, limit] as const,
-    );
+    const quotas = parts.quotas
+      .stats()
+      .map(({ table, unit, limit }) => [table === undefined ? unit : `${unit}.${table}`, limit] as const);
     const all = [...Object.entries({ rowBytesMax, batchChangesMax, batchBytesMax, filterRows }), ...quotas];
     this.own = Object.fromEntries(all.filter(([, limit]) => limit !== Infinity));
   }
@@ -50,14 +52,14 @@ export class LoggedLimits {
 
   /** Call before each transaction. */
   adopt(): void {
-    const { metadata, engine, transactionParts } = this.#parts;
+    const { metadata, engine, quotas, settings } = this.#parts;
     if (this.#adopted === metadata.settings) return;
     this.#adopted = metadata.settings;
     const limits = this.logged ?? this.own;
     for (const name of ['rowBytesMax', 'batchChangesMax', 'batchBytesMax'])
-      Object.assign(transactionParts.limits, { [name]: limits[name] ?? Infinity });
+      Object.assign(settings, { [name]: limits[name] ?? Infinity });
     engine.filterRows = limits['filterRows'] ?? Infinity;
-    const quotas = new Quotas();
+    quotas.clear();
     const add = (table: string | undefined, suffix: string): void => {
       for (const unit of ['rows', 'bytes'])
         if (Object.hasOwn(limits, unit + suffix)) quotas.add(table, { [unit]: limits[unit + suffix] });
@@ -68,6 +70,5 @@ export class LoggedLimits {
       const { rowSize, rows } = engine.tables.get(name)!;
       if ((limits['bytes'] ?? limits[`bytes.${name}`]) !== undefined) rowSize.measure(rows.entries());
     }
-    engine.quotas = quotas.isEmpty ? undefined : quotas;
   }
 }

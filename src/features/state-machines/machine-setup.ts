@@ -1,12 +1,15 @@
-import type { FullParts } from '../../full-store/full-parts.js';
 import { show } from '../../platform/errors.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { sizeOf } from '../../codecs/values/plain-data.js';
 import { storedEvent } from '../effects/stored-event.js';
+import type { EventParts } from '../events/events-feature.js';
 import { rowsOf, streamRow, type EventRow } from '../events/stream-state/stream-tables.js';
 import { addOlderEvents, type OlderEvents } from '../events/stream-state/stream-writes.js';
 import { PublicTransaction } from '../../txn/transaction.js';
+import type { QuotaParts } from '../quotas/quotas-feature.js';
 import { LoggedLimits, type NamedLimits } from './logged-limits.js';
+
+type MachineParts = EventParts & QuotaParts;
 
 /** The options of a node that must be the same on all of them. */
 interface Settings {
@@ -19,10 +22,10 @@ const PORTION_BYTES = 2 ** 17;
 
 /** What the setup entries of a state machine read and write in its store. `StoreSetup` in src/fsm describes it. */
 export class MachineSetup {
-  readonly #parts: FullParts;
+  readonly #parts: MachineParts;
   readonly #limits: LoggedLimits;
 
-  constructor(parts: FullParts) {
+  constructor(parts: MachineParts) {
     this.#parts = parts;
     this.#limits = new LoggedLimits(parts);
   }
@@ -39,13 +42,13 @@ export class MachineSetup {
   }
 
   recordSettings(tx: PublicTransaction, { streams, limits }: Settings): void {
-    const { settings, transactionParts } = this.#parts;
+    const { settings, streamState } = this.#parts;
     if (streams.length > 0 && settings.streamPrefixes === undefined) {
       const problem = 'makes streams part of the state, but this node has no option `streamsAsState`';
       throw settings.machine!.halt(problem, 'Restart it with that option');
     }
     const open = PublicTransaction.openOf(tx);
-    transactionParts.streamState.recordPrefixes(open, streams);
+    streamState.recordPrefixes(open, streams);
     this.#limits.record(open, limits);
   }
 
@@ -66,7 +69,7 @@ export class MachineSetup {
 
   /** Newest first, so that each part borders on what the state has when it is applied. */
   *#olderEventsOf(stream: string, head: number): Generator<OlderEvents> {
-    const { streamState, openStream, engine } = this.#parts.transactionParts;
+    const { streamState, openStream, engine } = this.#parts;
     if (!streamState.includes(stream)) return;
     const { start, floor } = streamRow(rowsOf(engine), stream, head);
     const logged = openStream(stream, head, []);
@@ -83,7 +86,7 @@ export class MachineSetup {
   }
 
   addOlderEvents(tx: PublicTransaction, portion: readonly OlderEvents[]): void {
-    const { streamState } = this.#parts.transactionParts;
+    const { streamState } = this.#parts;
     for (const part of portion) {
       if (!streamState.includes(part.stream)) continue;
       addOlderEvents(PublicTransaction.openOf(tx), { ...part, events: part.events.map((one) => this.#current(one)) });

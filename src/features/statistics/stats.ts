@@ -3,7 +3,7 @@ import type { Log } from '../../log/log.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import type { DurationStats } from '../../platform/duration-histogram.js';
 import type { Subscriber, Subscribers } from '../../log/streams/subscribers.js';
-import type { QuotaStats } from '../quotas/quotas.js';
+import type { Quotas, QuotaStats } from '../quotas/quotas.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import type { LiveQueries } from '../../projections/queries/live/live-queries.js';
 import type { PinStats } from '../../projections/history/pins.js';
@@ -121,6 +121,7 @@ export interface StatsParts {
     readonly checkpoints: Pick<StateReconstruction['checkpoints'], 'all' | 'bytes'>;
   };
   readonly subscribers: Subscribers;
+  readonly quotas: Pick<Quotas, 'stats'>;
   readonly outbox?: OutboxReader | undefined;
   readonly committer: Pick<Committer, 'counts' | 'pendingBytes'>;
   readonly writes: WriteMetrics;
@@ -137,7 +138,7 @@ export function statsOf(parts: StatsParts): StoreStats {
     head,
     floor,
     tables: Object.fromEntries([...engine.tables].map(([name, table]) => [name, tableStats(table, version)])),
-    limits: engine.quotas?.stats(engine.tables) ?? [],
+    limits: parts.quotas.stats(),
     log: { batches: head - log.floor + 1, bytes: retention.logBytes },
     ...(archive && { stored: { from: retainedFrom, ...archive.sizes } }),
     history: {
@@ -160,7 +161,9 @@ function writeStats({ committer, writes }: StatsParts): WriteStats {
   const { refused, durations, syncs } = writes;
   const { batches, changes, bytes } = committer.counts;
   return {
-    ...{ batches, changes, bytes },
+    batches,
+    changes,
+    bytes,
     pendingBytes: committer.pendingBytes,
     refused: Object.fromEntries(refused),
     durations: durations.stats(),

@@ -4,8 +4,14 @@ import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { rowId } from '../../log/streams/net-changes.js';
 import type { Engine } from '../../projections/tables/engine.js';
-import { referencedKey, type TableReference } from '../references/references.js';
+import { referencedKey, type References, type TableReference } from '../references/references.js';
 import type { TableState } from '../../projections/tables/table-state.js';
+
+/** The tables of a store, and the references between them. */
+export interface RelatedTables {
+  readonly tables: Engine['tables'];
+  readonly references: References;
+}
 
 /** True if a row of a table expires at a time or earlier. */
 export function isExpired({ definition }: TableState, row: Row | undefined, at: number): boolean {
@@ -15,21 +21,25 @@ export function isExpired({ definition }: TableState, row: Row | undefined, at: 
 
 /** The references by which the rows of a table are deleted or changed with others. */
 export function referencesFrom(
-  { references }: Engine,
+  { references }: RelatedTables,
   table: string,
   action: TableReference['onDelete'],
 ): readonly TableReference[] {
-  return references?.from(table).filter(({ onDelete }) => onDelete === action) ?? [];
+  return references.from(table).filter(({ onDelete }) => onDelete === action);
 }
 
 /** The ids of the rows that were deleted before the body of a batch ran: those expired by `at`, and their cascades. */
-export function rowsDeletedByExpiry(engine: Engine, changes: AnyBatch['changes'], at: number): ReadonlySet<string> {
+export function rowsDeletedByExpiry(
+  related: RelatedTables,
+  changes: AnyBatch['changes'],
+  at: number,
+): ReadonlySet<string> {
   const deleted = new Set<string>();
   const referrers = new Map<string, string[]>();
   for (const { table, key, before } of changes) {
     if (before === undefined) continue;
-    if (isExpired(engine.tables.get(table)!, before, at)) deleted.add(rowId(table, tupleOf(key)));
-    for (const reference of referencesFrom(engine, table, 'cascade')) {
+    if (isExpired(related.tables.get(table)!, before, at)) deleted.add(rowId(table, tupleOf(key)));
+    for (const reference of referencesFrom(related, table, 'cascade')) {
       const target = referencedId(reference, before);
       if (target === undefined) continue;
       if (!referrers.has(target)) referrers.set(target, []);
@@ -44,12 +54,12 @@ export function rowsDeletedByExpiry(engine: Engine, changes: AnyBatch['changes']
  * The changes that the body of a batch made, from the rows as it found them. A batch also has those of the rows that
  * had expired by `at`, merged with the body's if both changed a row.
  */
-export function changesOfBody(engine: Engine, changes: AnyBatch['changes'], at: number): readonly AnyChange[] {
-  const deleted = rowsDeletedByExpiry(engine, changes, at);
+export function changesOfBody(related: RelatedTables, changes: AnyBatch['changes'], at: number): readonly AnyChange[] {
+  const deleted = rowsDeletedByExpiry(related, changes, at);
   if (deleted.size === 0) return changes;
   const asFound = ({ table, key, before }: AnyChange): Row | undefined => {
     if (before === undefined || deleted.has(rowId(table, tupleOf(key)))) return undefined;
-    const cleared = referencesFrom(engine, table, 'setNull')
+    const cleared = referencesFrom(related, table, 'setNull')
       .filter((reference) => deleted.has(referencedId(reference, before) ?? ''))
       .flatMap(({ fields }) => fields.map((field) => [field, null] as const));
     if (cleared.length === 0) return before;

@@ -11,11 +11,12 @@ import type { Engine } from '../../projections/tables/engine.js';
 import { missingKey } from '../references/references.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { Committer } from '../../txn/commit/committer.js';
-import { referencesFrom, rowsDeletedByExpiry } from './expired-changes.js';
+import { referencesFrom, rowsDeletedByExpiry, type RelatedTables } from './expired-changes.js';
 
 /** What knows how a row was deleted. */
 export interface DeletionParts {
   readonly engine: Engine;
+  readonly related: RelatedTables;
   readonly retained: RetainedLog;
   readonly committer: Committer;
   readonly retention: Retention;
@@ -31,15 +32,15 @@ const ONE_PASS_MIN = 16;
 
 /** The missing rows that were deleted because a row had expired to which they referred, directly or through others. */
 export function deletedByExpiry<A extends MissingRow>(parts: DeletionParts, missing: readonly A[]): ReadonlySet<A> {
-  const { engine, committer } = parts;
-  const rows = missing.filter(({ table }) => canExpireWithOthers(engine, table.name));
+  const { related, committer } = parts;
+  const rows = missing.filter(({ table }) => canExpireWithOthers(related, table.name));
   const deletions = rows.length < ONE_PASS_MIN ? undefined : newestBatches(committer, rows);
   const expired = new Map<number, ReadonlySet<string>>();
   const hasExpired = ({ table, key }: A): boolean => {
     const id = rowId(table.name, key);
     const batch = deletions?.get(id) ?? deletionOf(parts, table, key);
     if (batch === undefined) return false;
-    if (!expired.has(batch.offset)) expired.set(batch.offset, expiredInOrAfter(engine, batch));
+    if (!expired.has(batch.offset)) expired.set(batch.offset, expiredInOrAfter(related, batch));
     return expired.get(batch.offset)!.has(id);
   };
   return new Set(rows.filter(hasExpired));
@@ -49,9 +50,9 @@ export function deletedByExpiry<A extends MissingRow>(parts: DeletionParts, miss
  * Of the missing rows that a batch has changed last, the ids of those that have expired. Those that it has not deleted
  * have expired in the open transaction, since its body has written nothing yet.
  */
-function expiredInOrAfter(engine: Engine, { changes, at }: AnyBatch): ReadonlySet<string> {
+function expiredInOrAfter(related: RelatedTables, { changes, at }: AnyBatch): ReadonlySet<string> {
   const left = changes.filter(({ after }) => after !== undefined).map(({ table, key }) => rowId(table, tupleOf(key)));
-  return new Set([...rowsDeletedByExpiry(engine, changes, at), ...left]);
+  return new Set([...rowsDeletedByExpiry(related, changes, at), ...left]);
 }
 
 /** By the id of each row, the newest batch in memory that has changed it. */
@@ -70,15 +71,15 @@ function newestBatches(committer: Committer, rows: readonly MissingRow[]): Reado
 }
 
 /** True if a row refers to a missing one with which it would have been deleted. */
-export function isOrphan(engine: Engine, { name }: TableState, row: Row): boolean {
-  return referencesFrom(engine, name, 'cascade').some((one) => missingKey(engine.tables, one, row) !== undefined);
+export function isOrphan(related: RelatedTables, { name }: TableState, row: Row): boolean {
+  return referencesFrom(related, name, 'cascade').some((one) => missingKey(related.tables, one, row) !== undefined);
 }
 
-function canExpireWithOthers(engine: Engine, name: string): boolean {
+function canExpireWithOthers(related: RelatedTables, name: string): boolean {
   const targets = new Set([name]);
   for (const table of targets) {
-    if (engine.tables.get(table)!.definition.expires !== undefined) return true;
-    for (const { target } of referencesFrom(engine, table, 'cascade')) targets.add(target);
+    if (related.tables.get(table)!.definition.expires !== undefined) return true;
+    for (const { target } of referencesFrom(related, table, 'cascade')) targets.add(target);
   }
   return false;
 }

@@ -9,9 +9,9 @@ import type { AnyChange } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
-import { deleteRows } from '../references/delete-referrers.js';
 import { uniqueViolation } from '../../txn/writes/unique-violation-error.js';
 import { chargeWrite } from '../../txn/writes/write-context.js';
+import { deleteRows } from '../../txn/writes/write-row.js';
 import { isExpired } from './expired-changes.js';
 import { deletedByExpiry, isOrphan, type DeletionParts } from './expired-rows.js';
 
@@ -54,11 +54,11 @@ export function revertRows(
   const changed = different.filter((row) => !expiredWith.has(row));
   if (changed.length > 0) throw changedSinceError(offset, changed);
   for (const row of rows.toReversed()) revertRow(tx, row);
-  tx.referenceChecks = 'end';
+  tx.constraintChecks = 'end';
   expire();
   for (const { table, key } of expiredWith) {
     const row = table.rowByKey(key);
-    if (row !== undefined && isOrphan(tx.engine, table, row)) deleteRows(tx, table, [key]);
+    if (row !== undefined && isOrphan(parts.related, table, row)) deleteRows(tx, table, [key]);
   }
   for (const { table, key } of rows) if (table.rowByKey(key) !== undefined) checkUniqueKeys(table, table.slotOf(key));
 }

@@ -3,17 +3,14 @@ import type { BatchToUndo } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { handOutBatch } from '../../log/hand-out.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
-import type { RetainedLog } from '../../log/retained-log.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { SYNC } from '../../platform/pacer.js';
 import { runStepsNow } from '../../platform/steps.js';
-import type { Committer } from '../../txn/commit/committer.js';
-import { lastErasure, type ErasureSource } from '../../txn/metadata/erases.js';
-import type { Erasures } from '../../log/erasures.js';
-import type { StoredMetadata } from '../encoding/stored-metadata.js';
-import type { Expirer } from '../expiry/expirer.js';
+import { lastErasure } from '../../txn/metadata/erases.js';
+import type { EventParts } from '../events/events-feature.js';
+import type { ExpiryParts } from '../expiry/expiry-feature.js';
+import type { ReferenceParts } from '../references/references-feature.js';
 import { changesOfBody } from './expired-changes.js';
-import type { DeletionParts } from './expired-rows.js';
 import { truncatedStream } from '../events/stream-state/stream-writes.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { PublicTransaction } from '../../txn/transaction.js';
@@ -24,15 +21,7 @@ export interface AnyUndoOptions extends Omit<AnyTransactOptions, 'evenEmpty'> {
   readonly compensate?: unknown;
 }
 
-export interface UndoParts {
-  readonly retained: RetainedLog;
-  readonly committer: Committer;
-  readonly erasures: Erasures;
-  /** Metadata of the batches in the log. */
-  readonly metadata: StoredMetadata;
-  readonly settings: { readonly derivedTables: ReadonlySet<string> };
-  readonly transactionParts: DeletionParts & Pick<ErasureSource, 'metadata'> & { readonly expirer: Expirer };
-}
+export type UndoParts = EventParts & ReferenceParts & ExpiryParts;
 
 /** A batch that is chosen whenever the transaction runs. On a shared log, it may run again after other batches. */
 export class ChosenBatch {
@@ -75,26 +64,23 @@ export function undoTransaction(
   let undoes = point instanceof ChosenBatch ? 0 : offsetOf(parts.retained, point);
   return {
     body: (tx) => {
-      if (read !== undefined && lastErasure(parts.transactionParts) > read.readAt) throw erasedError(undoes);
+      if (read !== undefined && lastErasure({ metadata: parts.pending }) > read.readAt) throw erasedError(undoes);
       const { batch: stored, isPartial } = read ?? readBatch(parts, undoes);
       const batch = parts.erasures.scrubbed(stored);
       if (batch.events.length > 0 && compensate === undefined) throw eventsError(batch);
       const truncated = compensate === undefined ? truncatedStream(batch.changes) : undefined;
       if (truncated !== undefined) throw truncationError(undoes, truncated);
       if (isPartial) throw partialError(undoes);
-      const { derivedTables } = parts.settings;
+      const { settings, expirer } = parts;
       // The tables of projections are folded from the restored rows. What was sent cannot be taken back.
       const open = PublicTransaction.openOf(tx);
-      let changes: AnyBatch['changes'] = batch.changes.filter(({ table }) => !derivedTables.has(table));
+      let changes: AnyBatch['changes'] = batch.changes.filter(({ table }) => !settings.derivedTables.has(table));
+      const related = { tables: open.engine.tables, references: settings.references };
       // After a jump of the clock, rows have not expired by the time of their batch.
-      if (open.engine.expiring !== undefined)
-        changes = changesOfBody(
-          open.engine,
-          changes,
-          Math.min(batch.at, parts.transactionParts.expirer.timeFor(open.at)),
-        );
-      revertRows(open, parts.transactionParts, changes, undoes, () => {
-        if (open.engine.expiring !== undefined) parts.transactionParts.expirer.expire(open);
+      if (expirer.isActive) changes = changesOfBody(related, changes, Math.min(batch.at, expirer.timeFor(open.at)));
+      const { engine, retained, committer, retention } = parts;
+      revertRows(open, { engine, related, retained, committer, retention }, changes, undoes, () => {
+        if (expirer.isActive) expirer.expire(open);
       });
       return compensate === undefined
         ? undefined

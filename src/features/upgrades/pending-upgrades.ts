@@ -1,6 +1,6 @@
 import { MemoirError } from '../../platform/errors.js';
 import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
-import type { UpgradeParts } from './upgrade-parts.js';
+import type { UpgradeParts } from './upgrades-feature.js';
 import type { UpgradeDefinition } from './upgrade.js';
 
 /** The upgrades that the data of a store still need, in their order. */

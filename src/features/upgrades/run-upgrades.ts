@@ -1,11 +1,12 @@
 import type { ReadableLog } from '../../log/byte-log.js';
+import { prepareForWrites } from '../../store/store-parts.js';
 import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
 import { UPGRADES_BASE } from '../../txn/metadata/reserved-sequences.js';
 import { ProjectionRebuilder } from '../projections/projection-rebuilder.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import { loadOldState, readOldState, type OldView } from './old-state.js';
 import { pendingUpgrades } from './pending-upgrades.js';
-import type { UpgradeParts } from './upgrade-parts.js';
+import type { UpgradeParts } from './upgrades-feature.js';
 import type { UpgradeDefinition } from './upgrade.js';
 import { UpgradeRun, type UpgradeStart, type UpgradeStep } from './upgrade-run.js';
 
@@ -67,12 +68,12 @@ export function runUpgradesNow(parts: UpgradeParts, writer: UpgradeWriter, image
 
 function prepare(parts: UpgradeParts, writer: UpgradeWriter): void {
   new ProjectionRebuilder(parts, writer).suspendStale();
-  parts.settings.constraints.enforceIn(parts.engine);
+  prepareForWrites(parts);
 }
 
 /** Runs a transaction in which rows do not expire, since `old` has them. */
-function transact({ body, options }: UpgradeStep, { transactionParts }: UpgradeParts, writer: UpgradeWriter): unknown {
-  return transactionParts.expirer.pauseDuring(() => writer.transact(body, options));
+function transact({ body, options }: UpgradeStep, { expirer }: UpgradeParts, writer: UpgradeWriter): unknown {
+  return expirer.pauseDuring(() => writer.transact(body, options));
 }
 
 /** Returns false if another process has written in the meantime. */
@@ -89,8 +90,7 @@ async function runAll(
   const run = new UpgradeRun(parts, start, olds);
   const hasSeveralSteps = upgrades.length > 1 || upgrades[0]?.portions !== undefined;
   try {
-    if (rehearses && hasSeveralSteps && !start.isResumed)
-      parts.transactionParts.expirer.pauseDuring(() => run.rehearse());
+    if (rehearses && hasSeveralSteps && !start.isResumed) parts.expirer.pauseDuring(() => run.rehearse());
     for (const step of run.steps()) await act(step);
     return true;
   } catch (error) {

@@ -6,7 +6,7 @@ import { PublicTransaction } from '../../txn/transaction.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { checkStoredReferences } from '../references/check-stored-references.js';
 import type { OldView } from './old-state.js';
-import type { UpgradeParts } from './upgrade-parts.js';
+import type { UpgradeParts } from './upgrades-feature.js';
 import type { UpgradeDefinition } from './upgrade.js';
 
 /** Arguments of `transact`. */
@@ -101,7 +101,9 @@ export class UpgradeRun {
     const { limit, actual } = error;
     const advice = portions === undefined ? 'give it `portions`' : 'lower `portions.rows`';
     return new MemoirError(error.code, `the upgrade ${name} changes too much in one transaction: ${advice}`, {
-      ...{ cause: error, ...(limit !== undefined && { limit }), ...(actual !== undefined && { actual }) },
+      cause: error,
+      ...(limit !== undefined && { limit }),
+      ...(actual !== undefined && { actual }),
     });
   }
 
@@ -136,7 +138,7 @@ export class UpgradeRun {
       open.recordSequence(upgradeSequence(name), state);
       open.recordSequence(UPGRADES_BASE, isLast ? 0 : this.#start.base);
       // Rows that break a reference would prevent the store from opening, so they must not be committed.
-      if (isLast) for (const _ of checkStoredReferences(engine.tables, settings.constraints.references, () => {}));
+      if (isLast) for (const _ of checkStoredReferences(engine.tables, settings.references, () => {}));
       return undefined;
     };
   }

@@ -8,6 +8,7 @@ import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import { settlesWithin } from '../../platform/settles-within.js';
 import { revertBatch } from '../../projections/tables/apply-batch.js';
+import { prepareForWrites } from '../../store/store-parts.js';
 import { CommitQueue, type CommitQueueParts } from '../../txn/commit/commit-queue.js';
 import type { LogSharing } from '../../txn/commit/log-sharing.js';
 import { AppendedLog } from '../../features/erasure/erasure-log.js';
@@ -71,7 +72,7 @@ export async function openSharedStore(
     const { parts, archive, queue } = await recover(settings, log, schedule, queueParts);
     const isOutdated = pendingUpgrades(parts).length > 0;
     if (!isOutdated) await checkReferencesInSlices(parts.engine, settings);
-    settings.constraints.enforceIn(parts.engine);
+    prepareForWrites(parts);
     const writer = new DurableWriter({ parts, archive, queue, durableLog: log, appendedLog, schedule, plan });
     const { onError } = settings;
     const prepare = async (): Promise<void> => shared.prepare();

@@ -1,16 +1,13 @@
+import { PRIMARY } from '../../codecs/definitions/check-index.js';
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import type { Key } from '../../codecs/keys/key.js';
+import { equalPlain } from '../../codecs/values/equality.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
 import { checkStack } from '../../platform/stack-guard.js';
-import { PRIMARY } from '../../codecs/definitions/check-index.js';
-import type { Row } from '../../codecs/definitions/index-definition.js';
-import type { Key } from '../../codecs/keys/key.js';
-import { equalPlain } from '../../codecs/values/equality.js';
-import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { readableAt } from '../indexes/index-registry.js';
 import { RollbackLog } from './rollback-log.js';
-import type { ExpiringTable } from '../../features/expiry/expiring-table.js';
-import type { Quotas } from '../../features/quotas/quotas.js';
-import type { References } from '../../features/references/references.js';
 import { TableState } from './table-state.js';
 
 /** During a load, pending index entries are flushed after this many writes. */
@@ -34,11 +31,6 @@ export class Engine {
   #floor = 0;
   /** False during a change of several steps, and from then on if one was interrupted. */
   isIntact = true;
-  /** What transactions must adhere to. Undefined if there are none, or if the engine only applies batches. */
-  references: References | undefined;
-  quotas: Quotas | undefined;
-  /** The tables whose rows transactions delete when they expire. */
-  expiring: readonly ExpiringTable[] | undefined;
 
   /**
    * @param filterRows how many rows a filter may skip per row returned

@@ -1,8 +1,6 @@
 import { type StateHash } from '../../codecs/values/state-hash.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
 import { hashedSequences, isHashedSequence } from '../../log/format/dependency-sequences.js';
-import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
-import { currentProjections, streamPrefixesIn } from './reserved-sequences.js';
 import { RecentTransactionIds } from './recent-transaction-ids.js';
 
 /** The metadata at one offset. */
@@ -50,12 +48,6 @@ export class StoreMetadata {
   #newest: AnyBatch | undefined;
   #head = 0;
   #sequences = new Map<string, number>();
-  /** The projections in the state that this began with, with their versions. */
-  storedProjections: readonly (readonly [string, number])[] = [];
-  /** The sequences that are settings. The map is replaced when one of them changes. */
-  settings: ReadonlyMap<string, number> = new Map();
-  /** The prefixes of the streams that are part of the state. */
-  streamPrefixes: readonly string[] = [];
   readonly #forgotten: ((id: RememberedId) => void) | undefined;
   #streams = new Map<string, number>();
   /** True if the map was given out by `capture`, and must be copied before it changes. */
@@ -81,8 +73,6 @@ export class StoreMetadata {
     this.#newest = newest;
     this.#head = head;
     this.#sequences = new Map(sequences);
-    this.storedProjections = currentProjections(sequences);
-    this.#useSettings([...sequences].filter(([name]) => name.startsWith(SETTING_PREFIX)));
     this.#sequencesCaptured = false;
     this.#streams = new Map(streams);
     this.#streamsCaptured = false;
@@ -168,7 +158,6 @@ export class StoreMetadata {
       for (const { stream } of events) if (stream !== undefined) copyEntry(durable.#streams, this.#streams, stream);
     }
     this.#ids = new RecentTransactionIds();
-    this.#useSettings(durable.settings);
     this.#newest = durable.#newest;
     this.#head = durable.#head;
     for (const batch of pending) this.apply(batch);
@@ -182,12 +171,6 @@ export class StoreMetadata {
     if (this.hash !== undefined && isHashedSequence(name))
       this.hash.replace('sequence', before === undefined ? undefined : [name, before], [name, last]);
     this.#sequences.set(name, last);
-    if (name.startsWith(SETTING_PREFIX)) this.#useSettings([...this.settings, [name, last]]);
-  }
-
-  #useSettings(settings: Iterable<readonly [string, number]>): void {
-    this.settings = new Map(settings);
-    this.streamPrefixes = streamPrefixesIn(this.settings);
   }
 
   #applyEvents(events: AnyBatch['events']): void {

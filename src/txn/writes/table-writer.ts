@@ -11,13 +11,12 @@ import { checkOutput } from '../../codecs/standard-schema/run-schema.js';
 import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
-import { deleteRows } from '../../features/references/delete-referrers.js';
 import { uniqueViolation } from './unique-violation-error.js';
 import type { WriteContext } from './write-context.js';
-import { removeRow, writeRow } from './write-row.js';
+import { deleteRows, removeRow, writeRow } from './write-row.js';
 
 /** The key of a method for `memoir import`, whose rows may refer to each other in a cycle. */
-const DEFER_REFERENCES = Symbol.for('memoir.deferReferences');
+const DEFER_CONSTRAINTS = Symbol.for('memoir.deferConstraints');
 
 /**
  * The statements that write to a table. A statement that fails is undone, so that a body can catch its error and go on.
@@ -31,9 +30,9 @@ export class UntypedTableWriter extends UntypedTableReader {
     this.#tx = tx;
   }
 
-  /** From now on, the references of written rows are checked at the end of the transaction only. */
-  [DEFER_REFERENCES](): void {
-    this.#tx.referenceChecks = 'end';
+  /** From now on, the constraints between tables are checked at the end of the transaction only. */
+  [DEFER_CONSTRAINTS](): void {
+    this.#tx.constraintChecks = 'end';
   }
 
   // A closure for each statement would be an eighth of a write's garbage.
@@ -101,8 +100,8 @@ export class UntypedTableWriter extends UntypedTableReader {
     const own = this.table.toPrimaryKey(key);
     const slot = this.table.slotToWrite(own, true);
     if (slot < 0 || this.table.rows.at(slot) === undefined) return false;
-    if (this.#tx.engine.references?.hasTarget(this.table.name) === true) deleteRows(this.#tx, this.table, [own]);
-    else removeRow(this.#tx, this.table, slot);
+    removeRow(this.#tx, this.table, slot);
+    this.#tx.rowHooks?.afterDelete(this.#tx, this.table, [own]);
     return true;
   }
 

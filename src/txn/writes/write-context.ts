@@ -1,4 +1,5 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { Key } from '../../codecs/keys/key.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { ReadContext } from '../../projections/queries/read-context.js';
 import type { Engine } from '../../projections/tables/engine.js';
@@ -18,10 +19,17 @@ export interface Limits {
 }
 
 /**
- * When references are checked: `statements` as their definitions say; `end`: all of them at the end, and deletions also
- * at their statements; `none`: never, and deletions have no effect on other rows.
+ * When the hooks of rows check constraints between tables: `statements` as their definitions say; `end`: all of them at
+ * the end, and deletions also at their statements; `none`: never, and deletions have no effect on other rows.
  */
-export type ReferenceChecks = 'statements' | 'end' | 'none';
+export type ConstraintChecks = 'statements' | 'end' | 'none';
+
+/** The extension points within a statement, which is undone if they throw. */
+export interface RowHooks {
+  afterWrite(tx: WriteContext, table: TableState, before: Row | undefined, row: Row): void;
+  /** @param keys the primary keys of all rows that the statement has deleted */
+  afterDelete(tx: WriteContext, table: TableState, keys: readonly Key[]): void;
+}
 
 /** What statements need of their transaction. */
 export interface WriteContext extends ReadContext {
@@ -29,7 +37,8 @@ export interface WriteContext extends ReadContext {
   readonly limits: Limits;
   /** If true, stored rows are frozen, and written rows must not have accessors. */
   readonly development: boolean;
-  referenceChecks: ReferenceChecks;
+  readonly rowHooks: RowHooks | undefined;
+  constraintChecks: ConstraintChecks;
   /** The errors of all refused statements, including those that the body caught. */
   readonly violations: MemoirError[];
   /** The number of statements that are running. One that overflowed the stack may never be subtracted. */

@@ -4,7 +4,6 @@ import { equalFields } from '../../codecs/values/equality.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import type { TableState } from '../../projections/tables/table-state.js';
-import { checkWrittenRow } from '../../features/references/check-references.js';
 import { uniqueViolation } from './unique-violation-error.js';
 import { chargeWrite, type WriteContext } from './write-context.js';
 
@@ -31,12 +30,17 @@ export function writeRow(tx: WriteContext, table: TableState, row: Row, key: Key
     throw uniqueViolation(table, conflict.index.plan.name, conflict.key, table.rows.at(conflict.slot)!);
   chargeWrite(tx, table, own, row);
   engine.put(table, key, own, row);
-  if (table.definition.references.length > 0 && tx.referenceChecks === 'statements')
-    checkWrittenRow(tx, table, present, row);
+  tx.rowHooks?.afterWrite(tx, table, present, row);
   return row;
 }
 
-/** Deletes the row in a slot. The caller must follow the references to it. */
+/** Deletes the rows with these keys. If this throws, the caller must undo the statement. */
+export function deleteRows(tx: WriteContext, table: TableState, keys: readonly Key[]): void {
+  for (const key of keys) removeRow(tx, table, table.slotOf(key));
+  tx.rowHooks?.afterDelete(tx, table, keys);
+}
+
+/** Deletes the row in a slot, without calling `afterDelete`. */
 export function removeRow(tx: WriteContext, table: TableState, slot: number): void {
   chargeWrite(tx, table, slot, undefined);
   tx.engine.remove(table, slot);

@@ -1,10 +1,11 @@
 import type { AnyChange } from '../../../log/batch.js';
+import type { StoredMetadata } from '../../encoding/stored-metadata.js';
 import { streamEvent, type AnyStreamEvent } from '../event-stream.js';
 import type { EventDefinitions } from '../emitted-events.js';
 import { streamsSequence } from '../../../txn/metadata/reserved-sequences.js';
-import type { StoreMetadata } from '../../../txn/metadata/store-metadata.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
+import { truncationsOf } from '../transaction-events.js';
 import { LocalStream, type HaltCommand } from './local-stream.js';
 import { StateStream, type AnyStream } from './state-stream.js';
 import type { StreamReader } from './stream-reader.js';
@@ -12,7 +13,7 @@ import { optionMissingError, streamRow, type EventRow, type ReadRow } from './st
 import { addEvent, truncateStream } from './stream-writes.js';
 
 export interface StreamStateSettings {
-  /** Those of the option `streamsAsState`; undefined if the store has no tables for streams. */
+  /** The prefixes of `streamsAsState`; undefined without that option. Its tables are among the definitions. */
   readonly streamPrefixes: readonly string[] | undefined;
   readonly events: EventDefinitions;
   /** Undefined unless the store is that of a state machine. */
@@ -22,20 +23,24 @@ export interface StreamStateSettings {
 /** Knows which streams are part of the state, opens them, and stores their events. */
 export class StreamState implements StreamReader {
   readonly #settings: StreamStateSettings;
-  readonly #metadata: StoreMetadata;
+  readonly #metadata: StoredMetadata;
   /** The prefixes that the next batch records. In a state machine, only an entry can do that. */
   readonly #own: readonly string[];
 
   /** @param metadata includes pending batches */
-  constructor(settings: StreamStateSettings, metadata: StoreMetadata) {
+  constructor(settings: StreamStateSettings, metadata: StoredMetadata) {
     this.#settings = settings;
     this.#metadata = metadata;
     this.#own = settings.machine === undefined ? (settings.streamPrefixes ?? []) : [];
   }
 
+  get hasTables(): boolean {
+    return this.#settings.streamPrefixes !== undefined;
+  }
+
   /** @throws `SchemaIncompatible` if the state has streams, and the store has no tables for them */
   checkOption(recorded = this.#metadata.streamPrefixes): void {
-    if (recorded.length > 0 && this.#settings.streamPrefixes === undefined) throw optionMissingError(recorded);
+    if (recorded.length > 0 && !this.hasTables) throw optionMissingError(recorded);
   }
 
   includes(stream: string): boolean {
@@ -74,14 +79,13 @@ export class StreamState implements StreamReader {
 
   /** Stores the events and truncations of a transaction. Returns the given changes, followed by those that it made. */
   record(tx: OpenTransaction, changes: readonly AnyChange[]): readonly AnyChange[] {
-    if (this.#settings.streamPrefixes === undefined) return changes;
-    const { engine, events = [], truncations = [] } = tx;
+    const { engine, events = [] } = tx;
     const { savepoint } = engine;
     for (const event of events) {
       const { stream } = event;
       if (stream !== undefined && this.includes(stream)) addEvent(tx, this.rowOf(stream, streamEvent(tx, event)));
     }
-    for (const [stream, before] of truncations) truncateStream(tx, stream, before);
+    for (const [stream, before] of truncationsOf(tx)) truncateStream(tx, stream, before);
     return engine.savepoint === savepoint ? changes : changes.concat(engine.changes(changeOf, savepoint));
   }
 

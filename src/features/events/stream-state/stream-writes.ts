@@ -6,6 +6,7 @@ import { freezePlain } from '../../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../../codecs/values/traversal-limits.js';
 import type { AnyChange } from '../../../log/batch.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
+import { eventsOf } from '../transaction-events.js';
 import { rowsOf, streamRow, STREAMS_TABLE, type EventRow, type StreamRow } from './stream-tables.js';
 
 // These writes are not statements: an event has been counted against the limits when it was emitted, and only the
@@ -58,7 +59,7 @@ export function truncatedStream(changes: readonly AnyChange[]): string | undefin
 }
 
 function presentRow(tx: OpenTransaction, stream: string): StreamRow {
-  return streamRow(rowsOf(tx.engine), stream, tx.emitted.headOf(stream));
+  return streamRow(rowsOf(tx.engine), stream, eventsOf(tx).emitted.headOf(stream));
 }
 
 function put(tx: OpenTransaction, name: string, given: EventRow | StreamRow): void {

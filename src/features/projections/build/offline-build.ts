@@ -65,7 +65,7 @@ function replaceIn(
   const { development } = limits;
   engine.begin();
   const labels = { offset, at, id: undefined, meta: {}, lineage: '' };
-  const tx = new OpenTransaction({ engine, limits, sequences, events: undefined, development, ...labels });
+  const tx = new OpenTransaction({ engine, limits, sequences, hooks: undefined, development, ...labels });
   for (const { table, before, after } of replaceTables(tx, projection, projector)) {
     if (before !== undefined) rows?.remove(tableLabel(table), before);
     if (after !== undefined) rows?.add(tableLabel(table), after);

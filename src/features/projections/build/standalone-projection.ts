@@ -141,7 +141,7 @@ export function transactionFor(
     engine,
     limits: settings,
     sequences: NO_SEQUENCES,
-    events: undefined,
+    hooks: undefined,
     development: settings.development,
     lineage: '',
     offset,

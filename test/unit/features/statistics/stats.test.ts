@@ -214,6 +214,7 @@ describe('the cost of stats', () => {
       reconstruction,
       subscribers: new Subscribers(),
       writes: new WriteMetrics(),
+      quotas: { stats: () => [] },
       committer: { counts: new CommitCounts(), pendingBytes: 0 },
       liveQueries: { size: 0, runs: 0 },
       retained: new RetainedLog(log),

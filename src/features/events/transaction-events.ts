@@ -1,0 +1,87 @@
+import type { AnyEvent } from '../../log/batch.js';
+import type { BatchEvents } from '../../txn/transaction-hooks.js';
+import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
+import {
+  checkStream,
+  EmittedEvents,
+  type EventDefinitions,
+  type OpenStream,
+  type StreamHeads,
+} from './emitted-events.js';
+import type { StreamReader } from './stream-state/stream-reader.js';
+import type { ReadRow } from './stream-state/stream-tables.js';
+import { TransactionStream } from './stream-state/transaction-stream.js';
+
+/** What a transaction needs to emit events and to read their streams. */
+export interface EventContext {
+  readonly definitions: EventDefinitions;
+  readonly metadata: { readonly streams: StreamHeads };
+  readonly openStream: OpenStream;
+  readonly streamState: StreamReader;
+  /** Reads the rows of streams that are state. */
+  readonly rows: ReadRow;
+}
+
+/** The events that a transaction emits, and the streams that it reads and truncates. */
+export class TransactionEvents implements BatchEvents {
+  /** The streams that it truncates, each with the first position that stays. */
+  truncations: Map<string, number> | undefined;
+  readonly #tx: OpenTransaction;
+  readonly #context: EventContext;
+  readonly #emitted: EmittedEvents;
+
+  constructor(tx: OpenTransaction, context: EventContext) {
+    this.#tx = tx;
+    this.#context = context;
+    this.#emitted = new EmittedEvents(tx, context.definitions, context.metadata.streams);
+  }
+
+  get list(): readonly AnyEvent[] {
+    return this.#emitted.list;
+  }
+
+  get isEmpty(): boolean {
+    return this.list.length === 0 && this.truncations === undefined;
+  }
+
+  /** @throws `TransactionEnded` */
+  get emitted(): EmittedEvents {
+    this.#tx.assertOpen();
+    return this.#emitted;
+  }
+
+  /** A stream, including the events that the transaction has emitted so far. */
+  stream(name: unknown): TransactionStream {
+    checkStream(name);
+    const own = this.emitted.inStream(name, this.#tx);
+    const { openStream, streamState, rows } = this.#context;
+    const logged = openStream(name, this.emitted.headOf(name), own);
+    const truncated = (): number => this.truncations?.get(name) ?? 1;
+    return new TransactionStream(streamState.openIn(logged, rows, own, truncated), this);
+  }
+
+  /** Truncates a stream at the end of the transaction. The caller has checked the position. */
+  truncate(stream: string, before: number): void {
+    (this.truncations ??= new Map()).set(stream, before);
+  }
+}
+
+export function eventsOf(tx: OpenTransaction): TransactionEvents {
+  return tx.openEvents() as TransactionEvents;
+}
+
+/** The streams that a transaction truncates, each with the first position that stays. */
+export function truncationsOf(tx: OpenTransaction): Iterable<readonly [string, number]> {
+  return (tx.batchEvents as TransactionEvents | undefined)?.truncations ?? [];
+}
+
+/** The `tx` that a body gets in a store with events. `Emitter` is the public type of these methods. */
+export class EmittingTransaction extends PublicTransaction {
+  emit(type: unknown, data: unknown, options?: { readonly stream?: unknown }): AnyEvent {
+    return eventsOf(PublicTransaction.openOf(this)).emitted.emit(type, data, options);
+  }
+
+  stream(name: unknown): TransactionStream {
+    return eventsOf(PublicTransaction.openOf(this)).stream(name);
+  }
+}

@@ -1,0 +1,25 @@
+import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import type { StoreParts } from '../../store/store-parts.js';
+import { limitOrDefault } from '../../store/store-settings.js';
+import { Expirer, type ExpirerParts } from './expirer.js';
+
+export type ExpirySettings = Pick<ExpirerParts, 'expiry' | 'clockJumpMax'>;
+
+type Needed = StoreParts & { readonly settings: ExpirySettings };
+export type ExpiryParts = Needed & { readonly expirer: Expirer };
+
+/** @throws `DefinitionInvalid` */
+export function expirySettings({ expiry = 'timer', clockJumpMax }: Partial<ExpirySettings>): ExpirySettings {
+  if (!['timer', 'transactions'].includes(expiry))
+    throw invalid('expiry', `must be 'timer' or 'transactions', got ${show(expiry)}`);
+  return { expiry, clockJumpMax: limitOrDefault('clockJumpMax', clockJumpMax, 3_600_000) };
+}
+
+/** Deletes the rows that have expired before each transaction. */
+export function addExpiry(parts: Needed): Pick<ExpiryParts, 'expirer'> {
+  const { settings, engine, transactions, committer, whenWritable } = parts;
+  const expirer = new Expirer({ ...settings, engine, transactions, committer, steadyClock: platform.steadyClock });
+  whenWritable.push(() => expirer.enforce(settings.definitions));
+  return { expirer };
+}

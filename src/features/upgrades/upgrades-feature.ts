@@ -1,0 +1,21 @@
+import type { StoreParts } from '../../store/store-parts.js';
+import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
+import type { ExpiryParts } from '../expiry/expiry-feature.js';
+import type { ProjectionParts } from '../projections/projections-feature.js';
+import type { ReferenceParts } from '../references/references-feature.js';
+import type { UpgradeDefinition } from './upgrade.js';
+
+export interface UpgradeSettings {
+  readonly upgrades: readonly UpgradeDefinition[];
+}
+
+type Needed = StoreParts & { readonly settings: UpgradeSettings };
+export type UpgradeParts = ProjectionParts & ReferenceParts & ExpiryParts & Needed;
+
+/** A new store has nothing to upgrade, so its first batch records the upgrades as done. */
+export function addUpgrades({ transactions, settings: { upgrades } }: Needed): void {
+  if (upgrades.length === 0) return;
+  transactions.hooks.add('stamp', (tx) => {
+    if (tx.offset === 1) for (const { name } of upgrades) tx.setSequence(upgradeSequence(name), UPGRADED);
+  });
+}
