@@ -39,6 +39,9 @@ const HISTOGRAMS = Symbol.for('memoir.histograms');
 /** For `memoir/testing`: drops the history before an offset. */
 export const COMPACT = Symbol.for('memoir.compact');
 
+/** The key of the method that tells `console.log` what to show. */
+export const INSPECT = Symbol.for('nodejs.util.inspect.custom');
+
 /** What a command can use of the store on any node. */
 const OF_STATE: ReadonlySet<string> = new Set(['now', 'read', 'lastBatch']);
 
@@ -66,6 +69,7 @@ export function readOnlyStore(store: Store<Tables>, guard: CommandGuard): Readab
   const reads = Object.fromEntries(METHODS.map((name) => [name, checked(name, methods[name]!.bind(store))]));
   return Object.defineProperties(reads, {
     [HISTOGRAMS]: { value: methods[HISTOGRAMS]!.bind(store) },
+    [INSPECT]: { value: methods[INSPECT]!.bind(store) },
     [COMPACT]: { value: store.compact.bind(store) },
     lineage: { get: () => store.lineage, enumerable: true },
     head: { get: () => store.head, enumerable: true },

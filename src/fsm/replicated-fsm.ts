@@ -3,7 +3,7 @@ import type { Batch, Events, ReadableStore, Store, Tables, VerifiedSnapshot } fr
 import { clock } from './clock.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
-import { readOnlyStore } from './read-only-store.js';
+import { INSPECT, readOnlyStore } from './read-only-store.js';
 import { pendingSetup, type StoreSetup } from './setup.js';
 import type { Answer, Entry, FsmSnapshot, Watched, WaitOptions, WatchOptions } from './types.js';
 import { watch, type View } from './watch.js';
@@ -16,6 +16,14 @@ export interface FsmParts {
   readonly applier: EntryApplier;
   readonly guard: CommandGuard;
   readonly setup: StoreSetup;
+}
+
+/** What `console.log` shows of a state machine, under the name of this class. */
+class Fsm {
+  constructor(
+    readonly appliedIndex: number,
+    readonly store: ReadableStore<Tables>,
+  ) {}
 }
 
 /** Implements `Fsm`, without its type parameters. */
@@ -42,6 +50,10 @@ export class ReplicatedFsm {
 
   get appliedIndex(): number {
     return this.#applier.index;
+  }
+
+  [INSPECT](): object {
+    return #applier in this ? new Fsm(this.appliedIndex, this.store) : this;
   }
 
   encode(name: string, input: unknown, { at = clock.now() }: { readonly at?: number } = {}): Uint8Array {

@@ -12,6 +12,8 @@ import { SYNC } from '../platform/pacer.js';
 import { runStepsNow } from '../platform/steps.js';
 import type { Holder } from '../projections/history/pins.js';
 import type { LiveOptions } from '../projections/queries/live/live-queries.js';
+import { INSPECT, summary } from '../projections/queries/summary.js';
+import { tableSizes } from '../projections/queries/table-reader.js';
 import type { View } from '../projections/queries/view-types.js';
 import type { ViewFacade } from '../projections/queries/view.js';
 import { findBatch } from '../txn/metadata/find-batch.js';
@@ -98,6 +100,15 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
 
   lastBatch(): Batch<S, E> | undefined {
     return this.#handOut(this[STORED_LAST_BATCH]());
+  }
+
+  [INSPECT](): object {
+    return summary(
+      'Store',
+      () => ({ head: this.head, floor: this.floor }),
+      () => this.#parts.views.read(tableSizes),
+      () => (this.#parts.streams.isOpen ? {} : { closed: true }),
+    );
   }
 
   /** The newest batch without a copy. */

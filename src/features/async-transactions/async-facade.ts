@@ -1,10 +1,14 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyEvent } from '../../log/batch.js';
-import type { UntypedTableReader } from '../../projections/queries/table-reader.js';
+import { INSPECT } from '../../projections/queries/summary.js';
+import { tablesSummary, type UntypedTableReader } from '../../projections/queries/table-reader.js';
 import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
 
 /** What the body of `transactAsync` can use of its transaction. */
 export interface AsyncTransactionMembers {
+  /** The offset of the state that it reads. */
+  readonly offset: number;
+  assertOpen(): void;
   /** @param isDerived true for the table of a projection, which can only be read */
   table(name: string, isDerived: boolean): UntypedTableReader;
   nextId(name: string, options?: unknown): number;
@@ -22,6 +26,10 @@ export class AsyncFacade {
 
   constructor(tx: AsyncTransactionMembers) {
     this.#tx = tx;
+  }
+
+  [INSPECT](): object {
+    return tablesSummary('Transaction', this, () => this.#tx);
   }
 
   get at(): never {

@@ -3,7 +3,8 @@ import { compareKeys, isKeyPart, type Key } from '../../codecs/keys/key.js';
 import { prefixInterval } from '../../codecs/keys/key-range.js';
 import type { Explanation } from '../../projections/queries/explain.js';
 import { ScanIterator, type RowIterator, type ScanPlan } from '../../projections/queries/scan-iterator.js';
-import { UntypedTableReader } from '../../projections/queries/table-reader.js';
+import { INSPECT } from '../../projections/queries/summary.js';
+import { scanSummary, UntypedTableReader } from '../../projections/queries/table-reader.js';
 import type { References } from '../references/references.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import { MergedIterator } from './merged-iterator.js';
@@ -40,9 +41,9 @@ export class AsyncTable extends UntypedTableReader {
     return (this.#written ??= this.#context.writtenTable(this.table.name));
   }
 
-  override get size(): number {
+  protected override rowCount(): number {
     const own = this.#own;
-    return super.size + (own === undefined ? 0 : own.table.rowCountAt(Infinity) - own.copied);
+    return super.rowCount() + (own === undefined ? 0 : own.table.rowCountAt(Infinity) - own.copied);
   }
 
   override get(key: unknown): Row | undefined {
@@ -64,7 +65,16 @@ export class AsyncTable extends UntypedTableReader {
     // Later writes are not visible to the scan, as in any transaction.
     const version = own.all.engine.captureVersion();
     const { savepoint } = own.all.engine;
-    return { [Symbol.iterator]: () => this.#merge(own, plan, true, { version, savepoint }) };
+    const iterate = (isRecorded: boolean): RowIterator => this.#merge(own, plan, isRecorded, { version, savepoint });
+    const scan = {
+      [Symbol.iterator]: () => iterate(true),
+      [INSPECT]: () =>
+        scanSummary(
+          () => plan,
+          () => iterate(false),
+        ),
+    };
+    return scan;
   }
 
   override explain(...args: Arguments): Explanation {

@@ -1,4 +1,5 @@
 import { MemoirError, show } from '../../platform/errors.js';
+import { INSPECT, sizesOf, summary } from '../../projections/queries/summary.js';
 import { encodeSnapshot, type SnapshotState } from './snapshot-encoder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import { inSlices, type Scheduler } from '../../platform/time-slices.js';
@@ -74,6 +75,20 @@ export class Snapshot {
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  /** @internal */
+  [INSPECT](): object {
+    return summary(
+      'Snapshot',
+      () => ({ offset: this.offset }),
+      () => {
+        const { view } = this.#state;
+        view.assertOpen();
+        const { tables } = view.state;
+        return sizesOf(tables.keys(), (name) => tables.get(name)!.rowCountAt(view.version));
+      },
+    );
   }
 }
 

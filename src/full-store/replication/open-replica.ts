@@ -2,6 +2,7 @@ import { checkOptions, invalidDefinition, MemoirError, show } from '../../platfo
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { AnyBatch } from '../../log/batch.js';
+import { INSPECT, summary } from '../../projections/queries/summary.js';
 import type { FullParts } from '../full-parts.js';
 import { createMemoryParts } from '../memory-parts.js';
 import type { Projection, TablesOf } from '../../features/projections/definition/projection-types.js';
@@ -79,6 +80,10 @@ class AppliedReplica<S extends Tables, E extends Events> implements Replica<S, E
     this.#parts = parts;
     this.#applier = new BatchApplier({ engine, committer, allMetadata, transactions });
     this.store = readOnlyStore(parts, () => this.close());
+  }
+
+  [INSPECT](): object {
+    return summary('Replica', () => ({ store: this.store }));
   }
 
   apply(given: unknown): void {

@@ -1,6 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { protect } from '../../codecs/values/protect.js';
+import { INSPECT } from './summary.js';
 import type { UntypedTableReader } from './table-reader.js';
 import type { Page } from './view-types.js';
 
@@ -19,6 +20,11 @@ export class ProtectedScan implements Iterable<Row> {
 
   [Symbol.iterator](): ProtectedIterator {
     return new ProtectedIterator(this.#rows[Symbol.iterator]());
+  }
+
+  /** `console.log` shows what this returns in its place. */
+  [INSPECT](): object {
+    return #rows in this ? this.#rows : {};
   }
 }
 

@@ -1,12 +1,13 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { indexError, toKey, type Key } from '../../codecs/keys/key.js';
-import { prefixInterval, toInterval } from '../../codecs/keys/key-range.js';
+import { FULL_RANGE, prefixInterval, toInterval } from '../../codecs/keys/key-range.js';
 import type { AnyRange, KeyInterval, RangeBound } from '../../codecs/keys/key-range.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import { explain, type Explanation } from './explain.js';
 import { intervalAfter, wasOnEarlierPage, tokenAfter } from './page-token.js';
 import { filterOf } from './filter.js';
+import { firstRows, INSPECT, sizesOf, summary } from './summary.js';
 import type { Page, PageToken } from './view-types.js';
 import { ScanIterator, type RowIterator, type ScanPlan } from './scan-iterator.js';
 import type { TableIndex } from '../indexes/table-index.js';
@@ -30,6 +31,49 @@ export class Scan implements Iterable<Row> {
     this.#context.readSet?.addScan(this.#plan, rows);
     return rows;
   }
+
+  [INSPECT](): object {
+    return scanSummary(
+      () => this.#plan,
+      (plan) => new ScanIterator(plan),
+    );
+  }
+}
+
+/**
+ * What `console.log` shows of a scan. It does not run a filter, which may be slow, keep state, or read other tables.
+ *
+ * @param iterate starts the scan without recording it
+ */
+export function scanSummary(plan: () => ScanPlan, iterate: (plan: ScanPlan) => RowIterator): object {
+  return summary(
+    'Scan',
+    () => ({ table: plan().table.name, index: plan().index.plan.name }),
+    () => (plan().filter === undefined ? firstRows(iterate(plan())) : { filtered: true }),
+  );
+}
+
+/** What `console.log` shows of a view or a transaction. */
+export function tablesSummary(
+  name: string,
+  facade: object,
+  context: () => Pick<ReadContext, 'offset' | 'assertOpen'>,
+): object {
+  return summary(
+    name,
+    () => ({ offset: context().offset }),
+    () => {
+      context().assertOpen();
+      return tableSizes(facade);
+    },
+  );
+}
+
+/** The sizes of the tables of a view or a transaction, which are its inherited enumerable properties. */
+export function tableSizes(facade: object): object {
+  const names: string[] = [];
+  for (const name in facade) names.push(name);
+  return sizesOf(names, (name) => UntypedTableReader.rowCountOf(Reflect.get(facade, name) as UntypedTableReader));
 }
 
 /** Reads a table in a view or a transaction. `TableReader` in view-types.ts is its public type. */
@@ -47,7 +91,7 @@ export class UntypedTableReader {
   get size(): number {
     this.context.assertOpen();
     this.context.readSet?.add(this.table.primary);
-    return this.table.rowCountAt(this.context.version);
+    return this.rowCount();
   }
 
   get(key: unknown): Row | undefined {
@@ -144,6 +188,33 @@ export class UntypedTableReader {
     const head = key.slice(0, -1);
     this.context.readSet?.add(index, { low: prefixInterval([...head, '']).low, high: prefixInterval(key).high });
     return this.#longest(index, head, text);
+  }
+
+  [INSPECT](): object {
+    const { table, context } = this;
+    return summary(
+      'Table',
+      () => ({ name: table.name, offset: context.offset }),
+      () => this.contents(),
+    );
+  }
+
+  /** The size of a table, which does not count as a read. */
+  static rowCountOf(reader: UntypedTableReader): number {
+    return reader.rowCount();
+  }
+
+  /** The size and the first rows, which do not count as a read. */
+  protected contents(): object {
+    const { table, context } = this;
+    context.assertOpen();
+    const { version } = context;
+    const all = { table, index: table.primary, interval: FULL_RANGE, reverse: false, limit: Infinity, version };
+    return { size: this.rowCount(), ...firstRows(this.iterate({ ...all, filter: undefined, context })) };
+  }
+
+  protected rowCount(): number {
+    return this.table.rowCountAt(this.context.version);
   }
 
   /** Starts a scan, and records it for live queries. */

@@ -1,7 +1,8 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { Engine } from '../tables/engine.js';
 import type { ReadSet } from './read-set.js';
-import { UntypedTableReader } from './table-reader.js';
+import { INSPECT } from './summary.js';
+import { tablesSummary, UntypedTableReader } from './table-reader.js';
 import type { ReadContext } from './read-context.js';
 
 /** A state that stays in memory until it is released. */
@@ -95,6 +96,10 @@ export class ViewFacade {
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  [INSPECT](): object {
+    return tablesSummary('View', this, () => this.#view);
   }
 
   /** A subclass with a getter for each table. */
