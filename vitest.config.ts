@@ -131,6 +131,7 @@ export default defineConfig({
       { find: /^memoir\/log\/postgres$/, replacement: join(root, 'src/log-postgres.ts') },
       { find: /^memoir\/log\/shared$/, replacement: join(root, 'src/log-shared.ts') },
       { find: /^memoir\/control$/, replacement: join(root, 'src/control.ts') },
+      { find: /^memoir\/query$/, replacement: join(root, 'src/query.ts') },
       { find: /^memoir\/metrics$/, replacement: join(root, 'src/metrics.ts') },
       { find: /^memoir\/testing$/, replacement: join(root, 'src/testing.ts') },
     ],

@@ -30,7 +30,7 @@ function lint(files: Readonly<Record<string, string>>): string[] {
 
 it('every folder of src belongs to a layer', () => {
   const folders = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  expect([...CORE, 'features', 'full-store', ...OUTER]).toEqual(
+  expect([...CORE, 'features', 'full-store', 'query', ...OUTER]).toEqual(
     expect.arrayContaining(folders.map(({ name }) => name)),
   );
 });
@@ -45,6 +45,16 @@ it('a folder may import only from lower layers, and outer ones only from the pub
       if (other > level || level >= CORE.length) forbidden.push(`${path}: no-restricted-imports`);
     }
   expect(lint(files)).toEqual(forbidden.toSorted());
+});
+
+it('queries may import the layers up to the tables, and no store or feature', () => {
+  const allowed = ['platform/a', 'codecs/a', 'projections/a', 'core'];
+  const forbidden = ['txn/a', 'store/a', 'features/a', 'full-store/a', 'index'];
+  const pathOf = (to: string) => `src/query/imports-${to.replace('/a', '')}.ts`;
+  const files = [...allowed, ...forbidden].map((to) => [pathOf(to), `export type { A } from '../${to}.js';\n`]);
+  expect(lint(Object.fromEntries(files))).toEqual(
+    forbidden.map((to) => `${pathOf(to)}: no-restricted-imports`).toSorted(),
+  );
 });
 
 it('the core may have no import cycles, and use no packages or globals of a platform', () => {

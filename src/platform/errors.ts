@@ -41,6 +41,8 @@ export interface ErrorFields {
     | 'ProjectionDiffers'
     | 'LogRewound'
     | 'NodeLocal'
+    | 'QueryInvalid'
+    | 'QueryTooLarge'
     | 'IdReused';
   readonly table?: string;
   /** `primaryKey` for the primary key. */

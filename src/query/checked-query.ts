@@ -78,7 +78,8 @@ export interface OrderTerm {
 
 /** A value of a row, or of the row that links to single rows lead to. Null if there is no such row or value. */
 export interface Column {
-  readonly via: readonly Link[];
+  /** Where a link finds several rows, the first in its order counts. */
+  readonly via: readonly (Link & { readonly order?: readonly OrderTerm[] })[];
   readonly path: Path;
 }
 

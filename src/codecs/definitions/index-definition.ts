@@ -26,6 +26,8 @@ export interface IndexDefinition {
   readonly width: number;
   /** True if rows without a value are left out of the index. */
   readonly sparse: boolean;
+  /** True if rows with a null are left out, too. */
+  readonly skipsNull?: boolean;
   /** Normalises a key part of a query as stored parts are, e.g. by lower-casing. */
   readonly fold: (part: KeyPart) => KeyPart;
   /** The row's keys without duplicates. Throws `MissingValue` or `KeyInvalid`; `place` is the index, for errors. */
@@ -81,6 +83,7 @@ export function compileIndex(name: string, spec: CheckedIndexSpec): IndexDefinit
     multi: spec.kind === 'each' || spec.kind === 'keys' || spec.kind === 'entries',
     width,
     sparse: sparse !== false,
+    skipsNull: sparse === 'null',
     fold,
     keysOf,
   };

@@ -172,15 +172,15 @@ export interface TableOptions<R, P, I> {
 
 /**
  * A table definition as data, with its row, key and index types. Created by `table`. `W` is the input type of its
- * Standard Schema, if it has one.
+ * Standard Schema, if it has one, and `F` are its references.
  */
-export interface Table<R = unknown, K = unknown, I = unknown, W = unknown> {
+export interface Table<R = unknown, K = unknown, I = unknown, W = unknown, F = unknown> {
   readonly primaryKey: readonly string[];
   readonly indexes: { readonly [N in keyof I]: I[N] };
   /** The Standard Schema of the rows; absent for an io-ts codec. */
   readonly schema?: StandardSchema;
   /** For type inference only; absent at run time. */
-  readonly [types]?: { readonly row: R; readonly key: K; readonly input?: W };
+  readonly [types]?: { readonly row: R; readonly key: K; readonly input?: W; readonly references?: F };
 }
 
 declare const derived: unique symbol;
@@ -199,6 +199,8 @@ export type RowOf<T> = T extends { readonly [types]?: { readonly row: infer R } 
 export type KeyOf<T> = T extends { readonly [types]?: { readonly key: infer K } } ? K : never;
 /** The input type of a table's Standard Schema; `unknown` without one. */
 export type SchemaInputOf<T> = T extends { readonly [types]?: { readonly input?: infer W } } ? W : unknown;
+/** The references of a table, by name; `unknown` if its type does not tell. */
+export type ReferencesOf<T> = T extends { readonly [types]?: { readonly references?: infer F } } ? F : unknown;
 export type IndexesOf<T> = T extends { readonly indexes: infer I } ? I : never;
 /** The primary key as a tuple, as ranges use it. */
 export type PrimaryTuple<K> = K extends readonly unknown[] ? (K extends Uint8Array ? never : K) : readonly [K];

@@ -85,9 +85,12 @@ export function table<
 >(
   codec: C & NoInfer<AcceptsOwnOutput<C>>,
   options: TableOptions<R, P, I> & ReferenceOptions<R, P, F>,
-): Table<TypeOf<C>, PrimaryKey<TypeOf<C>, P>, Declared<I>, StandardInput<C>> {
+): Table<TypeOf<C>, PrimaryKey<TypeOf<C>, P>, Declared<I>, StandardInput<C>, NoInfer<Known<F>>> {
   return defineTable(readSchema(codec, true), options as never) as never;
 }
+
+/** A table without references has the same type as one whose references are not known. */
+type Known<F> = [keyof F] extends [never] ? unknown : F;
 
 type AnyOptions = TableOptions<never, unknown, unknown> & { readonly references?: unknown };
 

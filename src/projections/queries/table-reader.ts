@@ -1,18 +1,18 @@
-import { MemoirError, show } from '../../platform/errors.js';
-import type { Row } from '../../codecs/definitions/index-definition.js';
-import { indexError, toKey, type Key } from '../../codecs/keys/key.js';
-import { FULL_RANGE, prefixInterval, toInterval } from '../../codecs/keys/key-range.js';
-import type { AnyRange, KeyInterval, RangeBound } from '../../codecs/keys/key-range.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
-import { explain, type Explanation } from './explain.js';
-import { intervalAfter, wasOnEarlierPage, tokenAfter } from './page-token.js';
-import { filterOf } from './filter.js';
-import { firstRows, INSPECT, sizesOf, summary } from './summary.js';
-import type { Page, PageToken } from './view-types.js';
-import { ScanIterator, type RowIterator, type ScanPlan } from './scan-iterator.js';
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { FULL_RANGE, prefixInterval, toInterval, type AnyRange, type KeyInterval, type RangeBound } from '../../codecs/keys/key-range.js';
+import { indexError, toKey, type Key } from '../../codecs/keys/key.js';
+import { MemoirError, show } from '../../platform/errors.js';
 import type { TableIndex } from '../indexes/table-index.js';
 import type { TableState } from '../tables/table-state.js';
+import { explain, type Explanation } from './explain.js';
+import { filterOf } from './filter.js';
+import { intervalAfter, tokenAfter, wasOnEarlierPage } from './page-token.js';
 import type { ReadContext } from './read-context.js';
+import { ScanIterator, type RowIterator, type ScanPlan } from './scan-iterator.js';
+import { statisticsOf, WITH_PRIMARY_KEY, type TableStatistics } from './statistics.js';
+import { firstRows, INSPECT, sizesOf, summary } from './summary.js';
+import type { Page, PageToken } from './view-types.js';
 
 type AnyPageRange = AnyRange & { readonly after?: PageToken };
 
@@ -86,6 +86,12 @@ export class UntypedTableReader {
   /** True if rows may contain Dates or bytes. */
   get hasMutableValues(): boolean {
     return this.table.definition.hasMutableValues;
+  }
+
+  /** For the planner of queries. Nothing of it is recorded as read. */
+  get statistics(): TableStatistics {
+    this.context.assertOpen();
+    return statisticsOf(this.table, this.context);
   }
 
   get size(): number {
@@ -239,7 +245,8 @@ export class UntypedTableReader {
     const index = this.indexNamed(typeof first === 'string' ? first : PRIMARY);
     const argument = typeof first === 'string' ? second : first;
     const range = (argument === undefined ? {} : argument) as AnyRange;
-    const interval = toInterval(range, index.width, index.plan.fold, index.place);
+    const width = (argument as { [WITH_PRIMARY_KEY]?: true } | null | undefined)?.[WITH_PRIMARY_KEY] ? 0 : index.width;
+    const interval = toInterval(range, width, index.plan.fold, index.place);
     const reverse = (range.reverse ?? false) !== (override.reverse ?? false);
     const limit = Math.min(range.limit ?? Infinity, override.limit ?? Infinity);
     const { table, context } = this;

@@ -14,7 +14,16 @@ export function typeOf(value: unknown): string {
   return value === null ? 'null' : value instanceof Date ? 'date' : value instanceof Uint8Array ? 'bytes' : 'object';
 }
 
-/** The order of keys, extended to all values: a missing value comes first, NaN after Infinity, and bytes last. */
+/**
+ * The order of keys, extended to all values: a missing value comes first, NaN after Infinity, and bytes after strings.
+ *
+ * @example
+ * ```ts
+ * import { compareValues } from 'memoir/query';
+ *
+ * console.log(['a', NaN, 2, null].sort(compareValues)); // [ null, 2, NaN, 'a' ]
+ * ```
+ */
 export function compareValues(a: unknown, b: unknown): number {
   if (a === b) return 0;
   if (typeof a === 'number' && typeof b === 'number') return a < b ? -1 : a > b ? 1 : +isNaN(a) - +isNaN(b);
@@ -35,7 +44,16 @@ export function idOf(value: unknown): unknown {
   return typeof value === 'object' && value !== null ? `\ud800${plainToJson(value)}` : value;
 }
 
-/** The same for tuples of one length. */
+/**
+ * A key for a Map or a Set that is the same for equal tuples of one length.
+ *
+ * @example
+ * ```ts
+ * import { idOfAll } from 'memoir/query';
+ *
+ * console.log(idOfAll([new Date(0), 1]) === idOfAll([new Date(0), 1])); // true
+ * ```
+ */
 export function idOfAll(values: readonly unknown[]): unknown {
   return values.length === 1 ? idOf(values[0]) : plainToJson(values.map((value) => (value === 0 ? 0 : value)));
 }

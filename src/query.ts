@@ -1,0 +1,17 @@
+export { param, queryOn } from './query/query-on.js';
+export type { ParseOptions, QueryBuilder, QueryTemplate, ResultOf, Where } from './query/query-on.js';
+export type { Query, QueryPage } from './query/query.js';
+export type { ConditionData, QueryData, SelectionData, ValueData } from './query/query-data.js';
+export type { Operators, Param } from './query/language/option-types.js';
+export type { StatedRelation, StatedRelations } from './query/language/schema-types.js';
+export type { QueryLimits } from './query/language/to-data.js';
+
+// For other query languages, such as SQL.
+export type { Condition } from './query/checked-query.js';
+export { compileCondition } from './query/engine/condition.js';
+export { accumulator, type Accumulator } from './query/engine/groups.js';
+export type { Plan, Read } from './query/engine/plan-types.js';
+export { planRead } from './query/engine/planner.js';
+export { compileRead, type FindRows } from './query/engine/read.js';
+export { Run } from './query/engine/run.js';
+export { compareValues, idOfAll } from './query/engine/values.js';

@@ -1,0 +1,126 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { addTo, totalOf, type Sum } from '../../projections/queries/exact-sum.js';
+import type { Column, Grouping, MeasureKind } from '../checked-query.js';
+import { compileRead } from './read.js';
+import { compileLink, type Run } from './run.js';
+import { compareValues, compilePath, idOf } from './values.js';
+
+/** Computes a measure of the values that are added. It skips nulls and missing values. */
+export interface Accumulator {
+  /** With the sign −1, removes a value that was added; `min` and `max` cannot do that. */
+  add(value: unknown, sign: 1 | -1): void;
+  result(): unknown;
+}
+
+/**
+ * Creates the accumulator of a measure. Sums are exact, and only their result is rounded.
+ *
+ * @example
+ * ```ts
+ * import { accumulator } from 'memoir/query';
+ *
+ * const sum = accumulator('sum');
+ * for (const value of [1e20, 1, -1e20]) sum.add(value, 1);
+ * console.log(sum.result()); // 1
+ * ```
+ */
+export function accumulator(kind: MeasureKind): Accumulator {
+  return new Measured(kind);
+}
+
+class Measured implements Accumulator {
+  readonly #kind: MeasureKind;
+  #count = 0;
+  #sum: Sum = 0;
+  #extreme: unknown = null;
+  #distinct: Map<unknown, number> | undefined;
+
+  constructor(kind: MeasureKind) {
+    this.#kind = kind;
+  }
+
+  add(value: unknown, sign: 1 | -1): void {
+    if (value === null || value === undefined) return;
+    const kind = this.#kind;
+    this.#count += sign;
+    if (kind === 'sum' || kind === 'average') this.#sum = addTo(this.#sum, value as number, sign);
+    else if (kind === 'countDistinct') {
+      const [counts, id] = [(this.#distinct ??= new Map<unknown, number>()), idOf(value)];
+      const count = (counts.get(id) ?? 0) + sign;
+      if (count === 0) counts.delete(id);
+      else counts.set(id, count);
+    } else if (kind !== 'count') {
+      if (this.#count === 1 || compareValues(value, this.#extreme) < 0 === (kind === 'min')) this.#extreme = value;
+    }
+  }
+
+  result(): unknown {
+    const kind = this.#kind;
+    if (kind === 'count') return this.#count;
+    if (kind === 'countDistinct') return this.#distinct?.size ?? 0;
+    if (kind === 'min' || kind === 'max') return this.#extreme;
+    return this.#count === 0 ? null : totalOf(this.#sum) / (kind === 'sum' ? 1 : this.#count);
+  }
+}
+
+/**
+ * Compiles a column. Without one, every row has the value `true`, for `count`. −0 becomes 0, so that a result does not
+ * depend on which of two equal values is read first.
+ */
+export function compileColumn(column: Column | undefined): (row: unknown, run: Run) => unknown {
+  if (column === undefined) return () => true;
+  const [link, ...via] = column.via;
+  if (link !== undefined) {
+    const [find, rest] = [compileRead({ ...link, limit: 1 }), compileColumn({ via, path: column.path })];
+    return compileLink(link, (run, key) => rest(find(run, key)[0], run));
+  }
+  const read = compilePath(column.path);
+  return (row) => {
+    const value = read(row) ?? null;
+    return value === 0 ? 0 : value;
+  };
+}
+
+/** The row of a group, from the values of its keys and measures. */
+export function groupRow({ keys, measures }: Grouping, key: readonly unknown[], results: readonly unknown[]): Row {
+  const values = [...key, ...results];
+  return Object.fromEntries([...keys, ...measures].map(({ name }, i) => [name, values[i]]));
+}
+
+interface Group {
+  readonly key: readonly unknown[];
+  readonly accumulators: readonly Accumulator[];
+}
+
+/** Compiles the step from rows to the rows of their groups, in any order and without `having`. */
+export function compileGroups(grouping: Grouping): (rows: readonly Row[], run: Run) => Row[] {
+  const keys = grouping.keys.map(({ column }) => compileColumn(column));
+  const measured = grouping.measures.map(({ column }) => compileColumn(column));
+  return (rows, run) => {
+    const groups: Group[] = [];
+    const add = (row?: Row): Group => {
+      const accumulators = grouping.measures.map(({ kind }) => accumulator(kind));
+      return groups[groups.push({ key: keys.map((read) => read(row, run)), accumulators }) - 1]!;
+    };
+    // A map for each key, whose values are the maps of the next key, or groups.
+    const root = keys.length === 0 ? add() : new Map<unknown, unknown>();
+    for (const row of rows) {
+      let node: unknown = root;
+      for (let i = 0; i < keys.length; i++) {
+        const map = node as Map<unknown, unknown>;
+        const id = idOf(keys[i]!(row, run));
+        node = map.get(id);
+        if (node === undefined) map.set(id, (node = i === keys.length - 1 ? add(row) : new Map()));
+      }
+      const { accumulators } = node as Group;
+      for (let i = 0; i < measured.length; i++) accumulators[i]!.add(measured[i]!(row, run), 1);
+    }
+    return groups.map(({ key, accumulators }) =>
+      groupRow(
+        grouping,
+        key,
+        accumulators.map((one) => one.result()),
+      ),
+    );
+  };
+}

@@ -1,0 +1,224 @@
+import { MemoirError } from '../../platform/errors.js';
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { isKeyPart, type Key, type KeyPart } from '../../codecs/keys/key.js';
+import type { TableStatistics } from '../../projections/queries/statistics.js';
+import type { UntypedTableReader } from '../../projections/queries/table-reader.js';
+import type { Condition, Link, OrderTerm } from '../checked-query.js';
+import { compileCondition, type Test } from './condition.js';
+import { keyFor, rangeOf } from './index-scan.js';
+import { missingIndex } from './missing-index.js';
+import type { IndexScan, Plan, Read } from './plan-types.js';
+import { planRead } from './planner.js';
+import { compileLink, readerOf, type Run } from './run.js';
+import { compareValues, compileAfter, compileKey, compileOrder, firstRows, idOfAll } from './values.js';
+
+/**
+ * Returns the rows of a read, as they are stored.
+ *
+ * @param key the values of the read's `key`; without them, or with a null, a read that has a key finds no rows
+ * @param after values of the read's `order`, after which the rows begin
+ * @param limit replaces the read's own
+ */
+export type FindRows = (run: Run, key?: Key, after?: readonly unknown[], limit?: number) => readonly Row[];
+
+/** A read in one run. */
+interface Planned {
+  readonly reader: UntypedTableReader;
+  readonly table: TableStatistics;
+  readonly plan: Plan;
+}
+
+/** The arguments of one call of `FindRows`. */
+interface Request {
+  readonly run: Run;
+  readonly key: Key;
+  readonly after: readonly unknown[] | undefined;
+  readonly limit: number;
+}
+
+/** Compiles a condition that may ask for related rows. */
+export function compileTest(condition: Condition): Test<Run> {
+  return compileCondition(condition, (link) => {
+    const find = compileRead(firstOf(link));
+    return compileLink(link, (run, key) => find(run, key).length > 0);
+  });
+}
+
+/** The read that tells whether a link leads to a row. */
+export function firstOf({ table, where, key }: Link): Read {
+  return { table, where, key, limit: 1 };
+}
+
+/**
+ * Compiles a read. It is planned once in each run, so it works on every view, whatever indexes that has.
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { compileRead, Run } from 'memoir/query';
+ *
+ * const store = createStore({ tables: { tasks: table(t.strict({ id: t.Int, of: t.Int }), { primaryKey: 'id' }) } });
+ * store.transact((tx) => tx.tasks.insert({ id: 1, of: 7 }));
+ * const find = compileRead({ table: 'tasks', where: { kind: 'and', of: [] }, key: ['of'] });
+ * console.log(find(new Run(store.now()), [7])); // [ { id: 1, of: 7 } ]
+ * ```
+ */
+export function compileRead(read: Read): FindRows {
+  const executor = new Executor(read);
+  return (run, key = [], after, limit = read.limit ?? Infinity) => {
+    const matchesNothing = key.length < read.key.length || key.some((part) => part === null || !isKeyPart(part));
+    return limit === 0 || matchesNothing ? [] : executor.find({ run, key, after, limit });
+  };
+}
+
+class Executor {
+  readonly #read: Read;
+  readonly #order: readonly OrderTerm[];
+  readonly #test: Test<Run>;
+  readonly #compare;
+  readonly #isAfter;
+  /** The plans of lookups depend on the indexes only, so they outlast a run. */
+  readonly #lookups = new WeakMap<object, Plan>();
+
+  constructor(read: Read) {
+    this.#read = read;
+    this.#order = read.order ?? [];
+    this.#test = compileTest(read.where);
+    this.#compare = compileOrder(this.#order);
+    this.#isAfter = compileAfter(this.#order);
+  }
+
+  find(request: Request): readonly Row[] {
+    const { run, limit } = request;
+    const planned = run.once(this, this.#plan);
+    const { plan } = planned;
+    const ranges = this.#ranges(plan, planned, request);
+    const found = this.#filter(ranges, planned, request);
+    const isEachSorted = plan.kind === 'scan' && plan.sorted.length === this.#order.length;
+    if ((isEachSorted && ranges.length === 1) || found.length < 2 || this.#order.length === 0) return found;
+    const { filterRows } = planned.table;
+    if (!isEachSorted && found.length - limit > filterRows && missingIndex(this.#read, plan, planned.table))
+      throw this.#refused(planned, 'sorts and then drops');
+    return firstRows(found, this.#compare, limit);
+  }
+
+  readonly #plan = ({ view }: Run): Planned => {
+    const reader = readerOf(view, this.#read.table);
+    const table = reader.statistics;
+    const plan = this.#lookups.get(table.indexes) ?? planRead(view, this.#read);
+    if (this.#read.key.length > 0) this.#lookups.set(table.indexes, plan);
+    return { reader, table, plan };
+  };
+
+  /** The rows that meet the condition: of each sorted range, only those that can be within the limit. */
+  #filter(ranges: readonly Iterable<Row>[], planned: Planned, { run, after, limit }: Request): Row[] {
+    const { plan, table } = planned;
+    const [test, terms] = [this.#test, this.#order.length];
+    const sorted = plan.kind === 'scan' ? plan.sorted.length : 0;
+    const compareSorted = sorted > 0 && sorted < terms ? compileOrder(this.#order.slice(0, sorted)) : undefined;
+    const seen = ranges.length > 1 ? new Set<Row>() : undefined;
+    const found: Row[] = [];
+    let rejected = 0;
+    for (const range of ranges) {
+      const full = terms === 0 ? limit : found.length + limit;
+      if (found.length >= full) break;
+      for (const row of range) {
+        if (found.length >= full && compareSorted !== undefined && compareSorted(found.at(-1), row) !== 0) break;
+        if (seen?.has(row) === true || (after !== undefined && !this.#isAfter(row, after))) continue;
+        if (!test(row, run)) {
+          if (++rejected > table.filterRows) throw this.#refused(planned, 'rejects, in succession,');
+          continue;
+        }
+        rejected = 0;
+        seen?.add(row);
+        if (found.push(row) >= full && sorted === terms) break;
+      }
+    }
+    return found;
+  }
+
+  #ranges(plan: Plan, planned: Planned, request: Request): readonly Iterable<Row>[] {
+    const { run, key } = request;
+    switch (plan.kind) {
+      case 'scan':
+        return plan.prefixes.map((prefix) => this.#scan(plan, planned.reader, keyFor(prefix, key), request));
+      case 'union':
+        return plan.of.flatMap((branch) => this.#ranges(branch, planned, request));
+      case 'join': {
+        const { link, lookup } = plan;
+        const keyOf = compileKey(link.key);
+        const keys = [...rowsByKey(run, link).values()].map(([row]) => keyOf(row)!);
+        return keys.flatMap((one) => this.#ranges(lookup, planned, { ...request, key: one }));
+      }
+      case 'hash':
+        return [run.once(planned, () => this.#hash(run, planned)).get(idOfAll(key)) ?? []];
+    }
+  }
+
+  #hash(run: Run, planned: Planned): ReadonlyMap<unknown, readonly Row[]> {
+    const byKey = rowsByKey(run, this.#read);
+    let rows = 0;
+    for (const { length } of byKey.values()) rows += length;
+    if (rows > planned.table.filterRows) throw this.#refused(planned, 'joins, without an index,');
+    return byKey;
+  }
+
+  #scan(plan: IndexScan, reader: UntypedTableReader, prefix: KeyPart[], { after }: Request): Iterable<Row> {
+    const { index, bounds, isUnique, reverse, sorted } = plan;
+    if (isUnique) {
+      const row = reader.find(index, ...prefix);
+      return row === undefined ? [] : [row];
+    }
+    const range = rangeOf(prefix, bounds);
+    range['reverse'] = reverse;
+    const start = after === undefined ? prefix : startOf(prefix, sorted, this.#order, after);
+    if (start === undefined) return [];
+    if (start.length > prefix.length) {
+      range[reverse ? 'lt' : 'gt'] = undefined;
+      range[reverse ? 'lte' : 'gte'] = start;
+    }
+    return reader.scan(index, range);
+  }
+
+  #refused({ plan, table: statistics }: Planned, action: string): MemoirError {
+    const { table } = this.#read;
+    const limit = statistics.filterRows;
+    const index = missingIndex(this.#read, plan, statistics);
+    const advice = index === undefined ? 'Add a condition that an index can serve' : `Add the index ${index}`;
+    const message = `${table}: the query ${action} more than ${limit} rows (strict.filterRows). ${advice}`;
+    return new MemoirError('FilterRefused', message, { table, limit });
+  }
+}
+
+/** Reads a source once, and groups its rows by the fields of its key. */
+function rowsByKey(run: Run, { table, where, key }: Read): ReadonlyMap<unknown, readonly Row[]> {
+  const keyOf = compileKey(key);
+  const byKey = new Map<unknown, Row[]>();
+  for (const row of compileRead({ table, where, key: [] })(run)) {
+    const values = keyOf(row);
+    if (values === undefined) continue;
+    const id = idOfAll(values);
+    if (byKey.get(id)?.push(row) === undefined) byKey.set(id, [row]);
+  }
+  return byKey;
+}
+
+/** The key from which a range has rows after a cursor. Undefined if the whole range is before the cursor. */
+function startOf(
+  prefix: Key,
+  sorted: readonly number[],
+  order: readonly OrderTerm[],
+  after: readonly unknown[],
+): Key | undefined {
+  const start = [...prefix];
+  for (const [i, at] of sorted.entries()) {
+    const value = after[i];
+    if (at < prefix.length) {
+      const side = compareValues(prefix[at], value) * (order[i]!.descending ? -1 : 1);
+      if (side !== 0) return side < 0 && start.length === prefix.length ? undefined : start;
+    } else if (at === start.length && isKeyPart(value)) start.push(value);
+    else break;
+  }
+  return start;
+}

@@ -1,0 +1,62 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { Key } from '../../codecs/keys/key.js';
+import { getOwn, setOwn } from '../../codecs/values/plain-data.js';
+import type { Selection } from '../checked-query.js';
+import { compileCondition } from './condition.js';
+import { compileGroups } from './groups.js';
+import type { Read } from './plan-types.js';
+import { compileRead, type FindRows } from './read.js';
+import { compileLink, type Run } from './run.js';
+import { compileAfter, compileOrder, firstRows } from './values.js';
+
+/** What a selection reads of its table. Groups need all rows, in any order. */
+export function readOf(selection: Selection): Read {
+  const { table, where, key, group } = selection;
+  return group === undefined ? selection : { table, where, key };
+}
+
+/** Compiles the rows or groups of a selection, in order, before `select` and `with`. */
+export function compileRows(selection: Selection): FindRows {
+  const { group, order } = selection;
+  const find = compileRead(readOf(selection));
+  if (group === undefined) return find;
+  const [groupsOf, having] = [compileGroups(group), compileCondition(group.having)];
+  const [compare, isAfter] = [compileOrder(order), compileAfter(order)];
+  return (run, key, after, limit = selection.limit) => {
+    const groups = groupsOf(find(run, key), run);
+    const kept = groups.filter((row) => having(row) && (after === undefined || isAfter(row, after)));
+    return firstRows(kept, compare, limit);
+  };
+}
+
+/** The result for a row. Without `select` and `with`, it is the stored row. @param related the values of `with` */
+export function project({ select, with: included }: Selection, row: Row, related: readonly unknown[]): Row {
+  if (select === undefined && included.length === 0) return row;
+  const result: Record<string, unknown> = select === undefined ? { ...row } : {};
+  for (const field of select ?? []) {
+    const value = getOwn(row, field);
+    if (value !== undefined) setOwn(result, field, value);
+  }
+  for (let i = 0; i < included.length; i++) setOwn(result, included[i]!.name, related[i]);
+  return result;
+}
+
+/** Compiles `select` and `with`. */
+export function compileResult(selection: Selection): (row: Row, run: Run) => Row {
+  const related = selection.with.map((included) => compileLink(included, compileSelection(included)));
+  return (row, run) =>
+    project(
+      selection,
+      row,
+      related.map((find) => find(row, run)),
+    );
+}
+
+/** Compiles a whole selection. Its result is a list, or with `one` a row or null. */
+export function compileSelection(selection: Selection): (run: Run, key?: Key) => unknown {
+  const [find, resultOf] = [compileRows(selection), compileResult(selection)];
+  return (run, key) => {
+    const results = find(run, key, selection.after).map((row) => resultOf(row, run));
+    return selection.one ? (results[0] ?? null) : results;
+  };
+}

@@ -1,0 +1,32 @@
+import { MemoirError, show } from '../../platform/errors.js';
+import { fromBase64Url, toBase64Url } from '../../codecs/bytes/base64url.js';
+import { plainFromJson, plainToJson } from '../../codecs/values/plain-json.js';
+import type { OrderTerm, Value } from '../checked-query.js';
+import { compilePath } from '../engine/values.js';
+
+// A cursor is base64url of JSON: the order, then a list for each term, with its value unless that is missing.
+
+function describe(order: readonly OrderTerm[]): string {
+  return order.map(({ path, descending }) => (descending ? '-' : '+') + path.join('.')).join('');
+}
+
+/** The position after a row. */
+export function cursorAfter(order: readonly OrderTerm[], row: unknown): string {
+  const values = order.map(({ path }) => [compilePath(path)(row)].filter((value) => value !== undefined));
+  return toBase64Url(new TextEncoder().encode(plainToJson([describe(order), ...values])));
+}
+
+/** The values of the order at a cursor. @throws `TokenInvalid` */
+export function readCursor(order: readonly OrderTerm[], cursor: unknown): readonly Value[] {
+  try {
+    const json: unknown = JSON.parse(new TextDecoder().decode(fromBase64Url(cursor as string)));
+    const [ordered, ...values] = plainFromJson(json) as [unknown, ...Value[][]];
+    if (ordered === describe(order) && values.length === order.length) return values.map(([value]) => value);
+  } catch {
+    // Reported below.
+  }
+  throw new MemoirError(
+    'TokenInvalid',
+    `${show(cursor)} is not a cursor of a query with this order: pass next unchanged`,
+  );
+}

@@ -1,0 +1,238 @@
+// The types of what a query asks, and of its result. `O` are the options as the program wrote them.
+
+import type { Input } from '../../codecs/definitions/table-types.js';
+import type {
+  Columns,
+  Database,
+  Entries,
+  Entry,
+  FieldName,
+  FieldValue,
+  Objects,
+  PathTo,
+  Related,
+  RelationsOf,
+  RowIn,
+  Scalar,
+  TypeAt,
+} from './schema-types.js';
+
+declare const valueType: unique symbol;
+
+/** A value that is given later, by name. Its type follows from its place in the query. */
+export interface Param<Name extends string = string, T = never> {
+  readonly $param: Name;
+  /** For type inference only; absent at run time. */
+  readonly [valueType]?: readonly [T];
+}
+
+type Given<T> = T | Param<string, T>;
+type Single<T> = unknown extends T ? Scalar : Input<Extract<T, Scalar>>;
+type Ordered<V> = V extends string ? string : V extends number ? number : Exclude<V, null>;
+type Text<V> = [Extract<V, string>] extends [never] ? never : Given<string>;
+type Element<T> = unknown extends T
+  ? FieldCondition<unknown>
+  : ElementCondition<T extends readonly (infer E)[] ? E : never>;
+type ElementCondition<E> = [E] extends [never]
+  ? never
+  : unknown extends E
+    ? FieldCondition<E>
+    : [Objects<E>] extends [never]
+      ? FieldCondition<E>
+      : RowCondition<Objects<E>>;
+
+/** The operators on a field. All that are given must hold. */
+export interface Operators<T> {
+  readonly eq?: Given<Single<T>>;
+  readonly ne?: Given<Single<T>>;
+  readonly in?: readonly Given<Single<T>>[] | Param<string, readonly Single<T>[]>;
+  readonly notIn?: readonly Given<Single<T>>[] | Param<string, readonly Single<T>[]>;
+  readonly lt?: Given<Ordered<Single<T>>>;
+  readonly lte?: Given<Ordered<Single<T>>>;
+  readonly gt?: Given<Ordered<Single<T>>>;
+  readonly gte?: Given<Ordered<Single<T>>>;
+  readonly startsWith?: Text<Single<T>>;
+  readonly endsWith?: Text<Single<T>>;
+  readonly contains?: Text<Single<T>>;
+  /** Compares strings in lower case, in the operators beside it. */
+  readonly ignoreCase?: Given<boolean>;
+  /** Whether the field is absent. Null is a value. */
+  readonly missing?: Given<boolean>;
+  readonly not?: FieldCondition<T>;
+  /** Conditions on the elements of an array. */
+  readonly some?: Element<T>;
+  readonly every?: Element<T>;
+  readonly none?: Element<T>;
+}
+
+type FieldCondition<T> = Given<Single<T>> | Operators<T>;
+
+type FieldConditions<R> = {
+  readonly [
+    E in Entries<R> as E extends Entry<infer P extends string> ? (P extends `$${string}` ? `$${P}` : P) : never
+  ]?: FieldCondition<FieldValue<E, 'type'>>;
+};
+
+interface Logic<R, Has> {
+  readonly $and?: readonly RowCondition<R, Has>[];
+  readonly $or?: readonly RowCondition<R, Has>[];
+  readonly $not?: RowCondition<R, Has>;
+  /** Has a related row that meets a condition, or any with `true`. */
+  readonly $has?: Has;
+  readonly $hasNo?: Has;
+}
+
+type RowCondition<R, Has = never> = FieldConditions<R> & Logic<R, Has>;
+
+type RelatedConditions<D extends Database, N> = {
+  readonly [R in RelationsOf<D, N> as FieldValue<R, 'name'> & string]?: true | Condition<D, FieldValue<R, 'target'>>;
+};
+
+/** A condition on the rows of a table. */
+export type Condition<D extends Database, N> = RowCondition<RowIn<D, N>, RelatedConditions<D, N>>;
+
+type Directions<R> = { readonly [P in PathTo<Entries<R>, Scalar>]?: 'asc' | 'desc' };
+
+interface Paging<R> {
+  /** The primary key, or the keys of the groups, follow in the direction of the last field. */
+  readonly orderBy?: Directions<R> | readonly Directions<R>[] | undefined;
+  /** The `next` of a page. */
+  readonly after?: Given<string | undefined>;
+  readonly limit?: Given<number> | undefined;
+}
+
+interface OneOptions<D extends Database, N, O> {
+  readonly where?: Condition<D, N> | undefined;
+  /** The fields of the result. Default: all. */
+  readonly select?: readonly FieldName<RowIn<D, N>>[];
+  /** Related rows, which become fields of the result. */
+  readonly with?: With<D, N, FieldValue<O, 'with'>>;
+}
+
+interface RowOptions<D extends Database, N, O> extends OneOptions<D, N, O>, Paging<RowIn<D, N>> {}
+
+type With<D extends Database, N, W> = {
+  readonly [R in RelationsOf<D, N> as FieldValue<R, 'name'> & string]?: R extends Related<
+    infer K,
+    infer Target,
+    infer Count
+  >
+    ? true | (Count extends 'many' ? Options<D, Target, FieldValue<W, K>> : OneOptions<D, Target, FieldValue<W, K>>)
+    : never;
+};
+
+interface Measure<Any, Numeric> {
+  readonly count?: Any;
+  readonly countDistinct?: Any;
+  readonly sum?: Numeric;
+  readonly average?: Numeric;
+  readonly min?: Any;
+  readonly max?: Any;
+}
+
+interface TotalOptions<D extends Database, N> {
+  readonly where?: Condition<D, N> | undefined;
+  /** What is computed from the rows, by the name that it gets in the result. */
+  readonly measures?: Readonly<
+    Record<string, 'count' | Measure<PathTo<Columns<D, N>, Scalar>, PathTo<Columns<D, N>, number>>>
+  >;
+}
+
+interface GroupOptions<D extends Database, N, O> extends TotalOptions<D, N>, Paging<GroupRow<Columns<D, N>, O>> {
+  /** Fields of the row or of related rows, such as `assignee.team`; in an object, by their names in the result. */
+  readonly groupBy: readonly PathTo<Columns<D, N>, Scalar>[] | Readonly<Record<string, PathTo<Columns<D, N>, Scalar>>>;
+  readonly having?: RowCondition<GroupRow<Columns<D, N>, O>> | undefined;
+}
+
+/** The options that a query can have, given whether it groups. */
+export type Options<D extends Database, N, O> = [O] extends [{ readonly groupBy: unknown }]
+  ? GroupOptions<D, N, O>
+  : [O] extends [{ readonly measures: unknown }]
+    ? TotalOptions<D, N>
+    : RowOptions<D, N, O>;
+
+/** Lists the properties of an intersection, so that editors show them. */
+export type Flat<T> = { readonly [K in keyof T]: T[K] } & {};
+
+type OrNull<T> = Exclude<T, undefined> | (undefined extends T ? null : never);
+
+type GroupRow<C, O, Empty = never> = Flat<
+  GroupKeys<C, FieldValue<O, 'groupBy'>> & Measured<C, FieldValue<O, 'measures'>, Empty>
+>;
+
+type GroupKeys<C, G> = G extends readonly string[]
+  ? { [P in G[number]]: OrNull<TypeAt<C, P>> }
+  : G extends object
+    ? { [K in keyof G]: OrNull<TypeAt<C, G[K]>> }
+    : unknown;
+
+/** @typeParam Empty null if there may be no rows */
+type Measured<C, M, Empty> = M extends object
+  ? {
+      [K in keyof M]: M[K] extends { readonly min: infer P } | { readonly max: infer P }
+        ? OrNull<TypeAt<C, P>> | Empty
+        : M[K] extends { readonly sum: infer P } | { readonly average: infer P }
+          ? number | Extract<OrNull<TypeAt<C, P>>, null> | Empty
+          : number;
+    }
+  : unknown;
+
+type Selected<R, O> = O extends { readonly select: readonly (infer F)[] }
+  ? R extends unknown
+    ? Pick<R, F & keyof R>
+    : never
+  : R;
+
+type ResultRow<D extends Database, N, O> = O extends { readonly with: infer W }
+  ? Joined<
+      Selected<RowIn<D, N>, O>,
+      { [K in keyof W]: RelatedResult<D, Extract<RelationsOf<D, N>, { readonly name: K }>, W[K]> }
+    >
+  : O extends { readonly select: unknown }
+    ? Joined<Selected<RowIn<D, N>, O>, unknown>
+    : RowIn<D, N>;
+
+type Joined<R, W> = R extends unknown ? Flat<Omit<R, keyof W> & W> : never;
+
+type RelatedResult<D extends Database, R, O> =
+  R extends Related<unknown, infer Target, infer Count>
+    ? Count extends 'many'
+      ? Result<D, Target, O>
+      : ResultRow<D, Target, O> | (Count extends 'optional' ? null : 'where' extends keyof O ? null : never)
+    : never;
+
+export type Result<D extends Database, N, O> = O extends { readonly groupBy: unknown }
+  ? readonly GroupRow<Columns<D, N>, O>[]
+  : O extends { readonly measures: unknown }
+    ? GroupRow<Columns<D, N>, O, null>
+    : readonly ResultRow<D, N, O>[];
+
+/**
+ * Walks the options beside their type `T`. Gives a function of each parameter, and `'unknown name'` for a property that
+ * `T` lacks, which TypeScript does not report by itself where it infers a type from an argument.
+ */
+export type Findings<O, T> = O extends Scalar | undefined
+  ? never
+  : O extends Param<infer Name, unknown>
+    ? (params: ParamOf<Name, T extends Param<string, infer V> ? V : never>) => void
+    : O extends readonly (infer Item)[]
+      ? Findings<Item, T extends readonly (infer E)[] ? E : never>
+      : IsDeclared<keyof O> extends true
+        ? never
+        : FindingsIn<O, Exclude<Objects<T>, Param<string, unknown>>>;
+
+/** A value that was declared as `Where` or `Operators` has been checked, and its type has no end. */
+type IsDeclared<K> = keyof Logic<never, never> extends K ? true : keyof Operators<never> extends K ? true : false;
+
+type FindingsIn<O, T> = {
+  [K in keyof O]-?: `${K & (string | number)}` extends FieldName<T> ? Findings<O[K], FieldValue<T, K>> : 'unknown name';
+}[keyof O];
+
+type ParamOf<Name extends string, T> = string extends Name
+  ? unknown
+  : undefined extends T
+    ? { readonly [K in Name]?: T }
+    : { readonly [K in Name]: T };
+
+/** The parameters among findings; `unknown` if there are none. */
+export type ParamsOf<F> = [F] extends [never] ? unknown : [F] extends [(params: infer P) => void] ? P : unknown;

@@ -1,0 +1,130 @@
+// What the types of tables tell about their fields and relations. `D` is a `Database`, `N` the name of a table.
+
+import type { ReferencesOf, RowOf, Tables } from '../../codecs/definitions/table-types.js';
+import type { KeyPart } from '../../codecs/keys/key.js';
+
+export type Scalar = KeyPart | Uint8Array;
+
+/** The fields of any branch of a union. */
+export type FieldName<R> = R extends unknown ? keyof R & string : never;
+export type FieldValue<R, F> = R extends unknown ? (F extends keyof R ? R[F] : undefined) : never;
+
+/** A relation on stated fields, for rows that no reference connects. */
+export type StatedRelation<S extends Tables, N extends keyof S> = {
+  readonly [M in keyof S]: {
+    readonly table: M;
+    /** For each field of the own table, the field of the related rows that must be equal. */
+    readonly on: { readonly [F in FieldName<RowOf<S[N]>>]?: FieldName<RowOf<S[M]>> };
+    /** Gives the first related row by primary key, or null, instead of a list. */
+    readonly one?: boolean;
+  };
+}[keyof S];
+
+/** Relations on stated fields, by table and name. */
+export type StatedRelations<S extends Tables> = {
+  readonly [N in keyof S]?: Readonly<Record<string, StatedRelation<S, N>>>;
+};
+
+export interface Database {
+  readonly tables: Tables;
+  readonly stated: unknown;
+}
+
+export type RowIn<D extends Database, N> = RowOf<D['tables'][N & string]>;
+
+/** A field or a nested one, by its dotted name. */
+export interface Entry<P = string, T = unknown> {
+  readonly path: P;
+  readonly type: T;
+}
+
+/** The fields of a row, and those of objects within it, to a depth of four. */
+export type Entries<R, Above extends string = '', Depth extends readonly 0[] = []> = Depth['length'] extends 4
+  ? never
+  : FieldName<R> extends infer F
+    ? F extends string
+      ? EntriesAt<`${Above}${F}`, FieldValue<R, F> | (string extends F ? undefined : never), Depth>
+      : never
+    : never;
+
+type EntriesAt<P extends string, T, Depth extends readonly 0[]> =
+  | Entry<P, T>
+  | (unknown extends T
+      ? Entry<`${P}.${string}`>
+      : [Objects<T>] extends [never]
+        ? never
+        : OrMissing<Entries<Objects<T>, `${P}.`, [...Depth, 0]>, [T] extends [Objects<T>] ? never : undefined>);
+
+type OrMissing<E, U> = E extends Entry<infer P, infer T> ? Entry<P, T | U> : never;
+
+export type Objects<T> = Exclude<T, Scalar | undefined | readonly unknown[]>;
+
+/** The names of the entries whose values are of a type, apart from null and missing ones. */
+export type PathTo<E, T> =
+  E extends Entry<infer P extends string, infer V>
+    ? unknown extends V
+      ? Scalar extends T
+        ? P
+        : never
+      : [NonNullable<V>] extends [T]
+        ? P
+        : never
+    : never;
+
+export type TypeAt<E, P> = E extends Entry<infer Q, infer T> ? (P extends Q ? T : never) : never;
+
+/** `one` leads to exactly one row, `optional` to a row or null. */
+export interface Related<Name = string, Target = string, Count = 'one' | 'optional' | 'many'> {
+  readonly name: Name;
+  readonly target: Target;
+  readonly count: Count;
+}
+
+/** The relations of a table. Stated ones hide references of the same name, and those hide the ways back. */
+export type RelationsOf<D extends Database, N> = Hiding<
+  Stated<FieldValue<D['stated'], N>>,
+  Hiding<Forward<D, N>, Backward<D, N>>
+>;
+
+type Hiding<A, B> = A | Exclude<B, { readonly name: A extends Related<infer Name> ? Name : never }>;
+
+type Stated<X> = X extends object
+  ? {
+      [K in keyof X]: Related<K, FieldValue<X[K], 'table'>, X[K] extends { readonly one: true } ? 'optional' : 'many'>;
+    }[keyof X]
+  : never;
+
+type Forward<D extends Database, N, F = ReferencesOf<D['tables'][N & string]>> = {
+  [K in keyof F]-?: F[K] extends { readonly to: infer To; readonly fields: readonly (infer Field)[] }
+    ? Related<
+        K,
+        To extends () => infer T ? NameOf<D, RowOf<T>> : N,
+        [FieldValue<RowIn<D, N>, Field>] extends [{}] ? 'one' : 'optional'
+      >
+    : never;
+}[keyof F];
+
+/** Types cannot tell definitions apart, so the table is found by the type of its rows. */
+type NameOf<D extends Database, R> = {
+  [M in keyof D['tables']]: [R, RowIn<D, M>, keyof R] extends [RowIn<D, M>, R, keyof RowIn<D, M>] ? M : never;
+}[keyof D['tables']];
+
+type Backward<D extends Database, N> = {
+  [M in keyof D['tables'] & string]: BackFrom<M, NamesTo<Forward<D, M>, N>>;
+}[keyof D['tables'] & string];
+
+type NamesTo<R, N> = R extends Related<infer K, infer Target> ? (N extends Target ? K : never) : never;
+
+type BackFrom<M extends string, K, All = K> = K extends string
+  ? Related<`${M}By${Capitalize<K>}`, M, 'many'> | ([All] extends [K] ? Related<M, M, 'many'> : never)
+  : never;
+
+/** The fields of a row, and those of the rows that up to three relations to one row lead to. */
+export type Columns<D extends Database, N, Above extends string = '', Depth extends readonly 0[] = []> =
+  | Entries<RowIn<D, N>, Above>
+  | (Depth['length'] extends 3 ? never : ColumnsVia<D, RelationsOf<D, N>, Above, [...Depth, 0]>);
+
+type ColumnsVia<D extends Database, R, Above extends string, Depth extends readonly 0[]> =
+  R extends Related<infer K extends string, infer Target, infer Count extends 'one' | 'optional'>
+    ? OrMissing<Columns<D, Target, `${Above}${K}.`, Depth>, Count extends 'one' ? never : undefined>
+    : never;

@@ -1,0 +1,100 @@
+import { MemoirError, show } from '../../platform/errors.js';
+import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
+import { plainFromJson, plainToJson } from '../../codecs/values/plain-json.js';
+import type { Value } from '../checked-query.js';
+import { typeOf } from '../engine/values.js';
+import { invalidQuery } from './errors.js';
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+/** Limits of a query that arrives as data. A query beyond one is refused before the rest of it is read. */
+export interface QueryLimits {
+  /** How deeply objects and lists may be nested. Default: 24. */
+  readonly depthMax?: number;
+  /** The most objects, lists and values. Default: 2,000. */
+  readonly valuesMax?: number;
+  /** The most characters in all strings and names together. Default: 100,000. */
+  readonly charactersMax?: number;
+}
+
+/** The name of the only property of an object such as `{ $date: 0 }` or `{ $param: 'id' }`. */
+export function tagOf(data: unknown): string | undefined {
+  const names = isPlainObject(data) ? Object.keys(data) : [];
+  return names.length === 1 && /^\$(date|bigint|bytes|number|param)$/.test(names[0]!) ? names[0] : undefined;
+}
+
+/**
+ * Copies a query, with its values in the form that JSON can carry. It keeps `undefined`, for the checks that follow.
+ *
+ * @param params replace the parameters; they can only be values, so that they cannot change what a query asks
+ */
+export function toData(query: unknown, root: string, limits: Required<QueryLimits>, params?: Fields): unknown {
+  let values = 0;
+  let characters = 0;
+  function assertWithin(name: keyof QueryLimits, actual: number, path: string): void {
+    const limit = limits[name];
+    if (actual <= limit) return;
+    const message = `${path.slice(0, 200)}: the query exceeds ${name}, which is ${limit}`;
+    throw new MemoirError('OptionInvalid', message, { reason: 'QueryTooLarge', limit, actual });
+  }
+  function copy(data: unknown, path: string, depth: number): unknown {
+    assertWithin('depthMax', depth, path);
+    assertWithin('valuesMax', ++values, path);
+    if (typeof data === 'string' || data instanceof Uint8Array)
+      assertWithin('charactersMax', (characters += data.length), path);
+    if (Array.isArray(data)) return Array.from(data, (item, i) => copy(item, `${path}.${i}`, depth + 1));
+    if (!isPlainObject(data)) return valueToData(data, path);
+    if (params !== undefined && tagOf(data) === '$param')
+      return copy(argument(params, data['$param'], path), path, depth);
+    const entries = Object.keys(data).map((name) => {
+      assertWithin('charactersMax', (characters += name.length), path);
+      return [name, copy(data[name], `${path}.${name}`, depth + 1)];
+    });
+    return Object.fromEntries(entries);
+  }
+  return copy(query, root, 0);
+}
+
+function argument(params: Fields, name: unknown, path: string): unknown {
+  const value = typeof name === 'string' ? getOwn(params, name) : undefined;
+  // The first page has no cursor.
+  if (value === undefined && !path.endsWith('.after'))
+    throw invalidQuery(path, `the parameter ${show(name)} has no value`);
+  const isValue = (item: unknown): boolean => typeOf(item) !== 'object' || (tagOf(item) ?? '$param') !== '$param';
+  if (Array.isArray(value) ? value.every(isValue) : isValue(value)) return value;
+  throw invalidQuery(path, `the parameter ${show(name)} must be a value or a list of values, got ${show(value)}`);
+}
+
+function valueToData(value: unknown, path: string): unknown {
+  const type = typeOf(value);
+  if (type === 'string' ? (value as string).isWellFormed() : /^(missing|null|boolean)/.test(type)) return value;
+  if (/^(number|bigint|bytes)/.test(type) || (type === 'date' && !isNaN(value as number)))
+    return JSON.parse(plainToJson(value));
+  throw invalidQuery(path, `${show(value)} ${type === 'string' ? 'has a lone surrogate' : 'is not a value'}`);
+}
+
+/** The value that `toData` has encoded. */
+export function valueFromData(data: unknown, path: string): Value {
+  if (data === undefined) throw invalidQuery(path, 'is undefined: leave it out, or ask for { missing: true }');
+  try {
+    if (typeOf(data) !== 'object' || tagOf(data) !== undefined) return plainFromJson(data) as Value;
+  } catch {
+    // Reported below.
+  }
+  throw invalidQuery(path, `${show(data)} is not a value`);
+}
+
+/** The properties of an object in a query. */
+export function entriesOf(
+  data: unknown,
+  path: string,
+): readonly (readonly [name: string, data: unknown, path: string])[] {
+  if (!isPlainObject(data)) throw invalidQuery(path, `must be an object, got ${show(data)}`);
+  return Object.entries(data).map(([name, item]) => [name, item, `${path}.${name}`]);
+}
+
+/** Checks each item of a list in a query. */
+export function mapList<A>(data: unknown, path: string, check: (item: unknown, path: string) => A): A[] {
+  if (!Array.isArray(data)) throw invalidQuery(path, `must be a list, got ${show(data)}`);
+  return data.map((item, i) => check(item, `${path}.${i}`));
+}

@@ -1,0 +1,146 @@
+import { checkOptions, MemoirError, show } from '../platform/errors.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { Readers } from '../projections/queries/view-types.js';
+import { catalogOf, lookUp } from './language/catalog.js';
+import type { OnParam } from './language/check-condition.js';
+import { checkSelection } from './language/check-selection.js';
+import { invalidQuery } from './language/errors.js';
+import type { Condition, Findings, Flat, Options, Param, ParamsOf, Result } from './language/option-types.js';
+import type { Database, StatedRelations } from './language/schema-types.js';
+import { entriesOf, toData, type Fields, type QueryLimits } from './language/to-data.js';
+import { createQuery, dataMembers, type Query } from './query.js';
+
+/** A query with parameters: a function from their values to a query. */
+export interface QueryTemplate<P, A = unknown, V = object> extends Pick<Query, 'data' | 'key' | 'toJSON'> {
+  /** @throws `OptionInvalid` if a value is missing or does not fit its field */
+  (params: P): Query<A, V>;
+}
+
+/** Options of `parse`. */
+export interface ParseOptions extends QueryLimits {
+  /** The values of the parameters, as they are or in the data form. */
+  readonly params?: Readonly<Record<string, unknown>>;
+}
+
+/** A condition on the rows of the table `N`, for conditions that are built apart from a query. */
+export type Where<S extends Tables, N extends keyof S, X = unknown> = Condition<Definitions<S, X>, N>;
+
+/** The result of a query, or of the queries of a template. */
+export type ResultOf<Q> = Q extends Query<infer A, never> | QueryTemplate<never, infer A, never> ? A : never;
+
+interface Definitions<S extends Tables, X> {
+  readonly tables: S;
+  readonly stated: X;
+}
+
+/** Invalid options are compared with the type that they should have, so that the error names the property at fault. */
+type Checked<O, T> = [O] extends [T] ? ('unknown name' extends Findings<O, T> ? T : O) : T;
+
+type Built<D extends Database, A, P> = unknown extends P
+  ? Query<A, Readers<D['tables']>>
+  : QueryTemplate<Flat<P>, A, Readers<D['tables']>>;
+
+/** Builds queries on the tables that `queryOn` was given. */
+export interface QueryBuilder<S extends Tables, X = unknown> {
+  /**
+   * Returns a query, or a template if the options have parameters.
+   * @throws `OptionInvalid` with the reason `QueryInvalid` and the path of the problem
+   */
+  <N extends keyof S & string, const O = Record<never, never>>(
+    from: N,
+    options?: Checked<O, NoInfer<Options<Definitions<S, X>, N, O>>>,
+  ): Built<Definitions<S, X>, Result<Definitions<S, X>, N, O>, ParamsOf<Findings<O, Options<Definitions<S, X>, N, O>>>>;
+  /**
+   * Checks the `data` of a query that come from elsewhere, and returns the query.
+   * @throws `OptionInvalid` with the reason `QueryInvalid` or `QueryTooLarge`; `TokenInvalid` for a cursor
+   */
+  parse(data: unknown, options?: ParseOptions): Query<unknown, Readers<S>>;
+}
+
+const LIMITS = { depthMax: 24, valuesMax: 2000, charactersMax: 100_000 };
+
+/** The program's own queries may be of any size. The depth ends a cycle. */
+const OWN_LIMITS = { depthMax: 200, valuesMax: Infinity, charactersMax: Infinity };
+
+const refuseParam: OnParam = (name, path) => {
+  throw invalidQuery(path, `the parameter ${show(name)} has no value`);
+};
+
+/**
+ * Returns the function that builds queries on some tables. Their references become relations in both directions.
+ *
+ * @param tables the tables by their names in the store; those of projections may be among them
+ * @param options `relations`: further relations on stated fields, by table and name
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { queryOn } from 'memoir/query';
+ *
+ * const tables = { tasks: table(t.strict({ id: t.string, priority: t.number }), { primaryKey: 'id' }) };
+ * const urgent = queryOn(tables)('tasks', { where: { priority: { gte: 5 } }, select: ['id'] });
+ *
+ * const store = createStore({ tables });
+ * store.transact((tx) => tx.tasks.insert({ id: 't1', priority: 7 }));
+ * console.log(urgent(store.now())); // [ { id: 't1' } ]
+ * ```
+ */
+export function queryOn<S extends Tables, const X extends StatedRelations<S> = Record<never, never>>(
+  tables: S,
+  options: { readonly relations?: X } = {},
+): QueryBuilder<S, X> {
+  checkOptions('queryOn', options, ['relations']);
+  const catalog = catalogOf(tables, options.relations ?? {});
+  function check(from: unknown, copied: unknown, onParam: OnParam) {
+    const table = lookUp(catalog, 'table', from, 'from');
+    const selection = checkSelection(table, copied, table.name, onParam);
+    return [selection, { from, ...(copied as object) }] as const;
+  }
+  function fromData(data: unknown, limits: Required<QueryLimits>, params: Fields = {}): Query {
+    entriesOf(params, 'params');
+    const copied = toData(data, 'query', limits, params);
+    entriesOf(copied, 'query');
+    const { from, ...rest } = copied as Fields;
+    return createQuery(...check(from, rest, refuseParam));
+  }
+  function build(from: string, given: unknown = {}): unknown {
+    const params: unknown[] = [];
+    const [selection, data] = check(from, toData(given, from, OWN_LIMITS), (name) => params.push(name));
+    if (params.length === 0) return createQuery(selection, data);
+    return Object.assign((values: Fields) => fromData(data, OWN_LIMITS, values), dataMembers(data));
+  }
+  function parse(data: unknown, given: ParseOptions = {}): Query {
+    checkOptions('parse', given, ['params', ...Object.keys(LIMITS)]);
+    const limitOf = (name: keyof QueryLimits): number => {
+      const limit: unknown = given[name] ?? LIMITS[name];
+      if (typeof limit === 'number' && limit > 0) return limit;
+      throw new MemoirError('OptionInvalid', `${name} must be a positive number, got ${show(limit)}`);
+    };
+    const depthMax = Math.min(limitOf('depthMax'), OWN_LIMITS.depthMax);
+    return fromData(
+      data,
+      { depthMax, valuesMax: limitOf('valuesMax'), charactersMax: limitOf('charactersMax') },
+      given.params,
+    );
+  }
+  return Object.assign(build, { parse }) as never;
+}
+
+/**
+ * A parameter, in the place of a value in a condition, of `limit` or of `after`.
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { table } from 'memoir';
+ * import { param, queryOn } from 'memoir/query';
+ *
+ * const query = queryOn({ tasks: table(t.strict({ id: t.string, queue: t.string }), { primaryKey: 'id' }) });
+ * const inQueue = query('tasks', { where: { queue: param('queue') } });
+ * console.log(inQueue({ queue: 'mail' }).data); // { from: 'tasks', where: { queue: 'mail' } }
+ * ```
+ */
+export function param<const Name extends string>(name: Name): Param<Name> {
+  return { $param: name };
+}

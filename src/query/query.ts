@@ -1,0 +1,68 @@
+import { freezePlain } from '../codecs/values/plain-data.js';
+import { plainToJson } from '../codecs/values/plain-json.js';
+import type { Selection } from './checked-query.js';
+import { explain } from './engine/explain.js';
+import { Run } from './engine/run.js';
+import { compileResult, compileRows } from './engine/selection.js';
+import { cursorAfter, readCursor } from './language/cursor.js';
+import { invalidQuery } from './language/errors.js';
+import type { QueryData } from './query-data.js';
+
+/** One page of the result of a query. The last page has no `next`. */
+export interface QueryPage<A> {
+  readonly rows: A;
+  /** The cursor for `page`, or for the option `after` of a query with the same order. */
+  readonly next?: string;
+}
+
+/** A function of a view or a transaction `V` that is also data. */
+export interface Query<A = unknown, V = object> {
+  /** Runs the query. @throws `FilterRefused` in a strict store that lacks an index for it */
+  (view: V): A;
+  /** The query as plain data, which `parse` turns into a query again. `JSON.stringify(query)` gives them too. */
+  readonly data: QueryData;
+  /** Equal for queries with equal data, whatever the order of their properties. */
+  readonly key: string;
+  toJSON(): QueryData;
+  /** Returns the plan for a view as text, with the indexes that are missing. It reads no rows. */
+  explain(view: V): string;
+  /** Returns `limit` rows after a cursor, and the cursor of the next page. @throws `TokenInvalid` */
+  page(view: V, after?: string): QueryPage<A>;
+}
+
+const selections = new WeakMap<object, Selection>();
+
+/** The checked form of a query; undefined for any other function. */
+export function selectionOf(query: object): Selection | undefined {
+  return selections.get(query);
+}
+
+/** The members of a query or a template that show it as data. */
+export function dataMembers(checked: unknown): Pick<Query, 'data' | 'key' | 'toJSON'> {
+  const data = JSON.parse(JSON.stringify(checked)) as QueryData;
+  freezePlain(data);
+  return { data, key: plainToJson(data), toJSON: () => data };
+}
+
+export function createQuery(selection: Selection, data: unknown): Query {
+  const { order, limit, one } = selection;
+  const [find, resultOf] = [compileRows(selection), compileResult(selection)];
+  function query(view: object): unknown {
+    const run = new Run(view);
+    const results = find(run, [], selection.after).map((row) => resultOf(row, run));
+    return one ? results[0] : results;
+  }
+  function page(view: object, after?: string): QueryPage<unknown> {
+    if (one || limit === 0 || limit === Infinity)
+      throw invalidQuery(`${selection.table}.limit`, 'pages need a limit from 1');
+    const run = new Run(view);
+    const found = find(run, [], after === undefined ? selection.after : readCursor(order, after), limit + 1);
+    const rows = found.slice(0, limit).map((row) => resultOf(row, run));
+    return found.length > limit ? { rows, next: cursorAfter(order, found[limit - 1]) } : { rows };
+  }
+  selections.set(query, selection);
+  return Object.assign(query, dataMembers(data), {
+    page,
+    explain: (view: object) => explain(view, selection).join('\n'),
+  });
+}
