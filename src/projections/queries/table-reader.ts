@@ -1,6 +1,13 @@
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { FULL_RANGE, prefixInterval, toInterval, type AnyRange, type KeyInterval, type RangeBound } from '../../codecs/keys/key-range.js';
+import {
+  FULL_RANGE,
+  prefixInterval,
+  toInterval,
+  type AnyRange,
+  type KeyInterval,
+  type RangeBound,
+} from '../../codecs/keys/key-range.js';
 import { indexError, toKey, type Key } from '../../codecs/keys/key.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { TableIndex } from '../indexes/table-index.js';
