@@ -6,12 +6,10 @@ export type { ByteCodec, RowCoder, RowReader } from './codecs/schema/byte-codec.
 export { json } from './codecs/json/json-codec.js';
 export type { Migrate } from './codecs/evolution/current-schema.js';
 export type { Codec, TypeOf } from './codecs/values/codec.js';
-export { event } from './features/events/event.js';
+export { event, type EventCodec, type EventOptions } from './features/events/event.js';
 export type {
   CodecEvents as Events,
   DomainEvent,
-  EventCodec,
-  EventOptions,
   Events as EventSchemas,
   NoEvents,
 } from './codecs/definitions/event-types.js';
@@ -23,9 +21,9 @@ export type { Key, KeyPart } from './codecs/keys/key.js';
 export { compareKeys } from './codecs/keys/key.js';
 export { decodeKey, encodeKey } from './codecs/keys/key-encoding.js';
 export { bytes, date } from './codecs/values/date-and-bytes.js';
-export { storedDefinitions, type StoredDefinitions } from './codecs/definitions/stored-definitions.js';
+export { storedDefinitions, type StoredDefinitions } from './features/events/stored-definitions.js';
 export type { NoReferences, OnDelete, Reference, ReferenceOptions } from './codecs/definitions/reference-types.js';
-export { table } from './codecs/definitions/table.js';
+export { table } from './table.js';
 export type {
   FieldNotes,
   IndexKey,
@@ -64,7 +62,7 @@ export type {
 } from './log/byte-log.js';
 export type { Consumption } from './features/consumers/consumer.js';
 export type { Marker } from './log/streams/cursor.js';
-export type { EventStream, StreamEvent, StreamRange } from './features/events/event-stream.js';
+export type { EventStream, StreamEvent, StreamRange } from './log/event-stream-types.js';
 export type { Keep } from './log/retention-options.js';
 export type { Block, Gap, Policy } from './features/consumers/backpressure.js';
 export type { Position } from './log/position.js';
@@ -152,7 +150,7 @@ export type { Delivery, StoreEffects } from './features/effects/control-types.js
 export type { EffectStats } from './features/effects/outbox-reader.js';
 export type { FirstState, ReadOptions, Step, StepsRange } from './features/past-states/past-types.js';
 export type { UndoOptions, Undone } from './features/undo/undo-types.js';
-export type { PersonalFields } from './features/erasure/personal-fields.js';
+export type { PersonalFields } from './features/events/personal-fields.js';
 export type { EraseOptions, ErasedRow, ErasureDoubt, ErasureReceipt } from './features/erasure/erasure-types.js';
 export type { Replica, ReplicaOptions, ReplicaSource } from './full-store/types/replica.js';
 export type { FollowingOptions, FollowingStore } from './full-store/types/following-store.js';

@@ -1,7 +1,7 @@
 import { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import { dropSnapshotsAfterHead } from '../features/snapshots/newest-snapshot.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
-import { refuseStoredTables } from '../codecs/definitions/stored-definitions.js';
+import { refuseStoredTables } from '../features/events/stored-definitions.js';
 import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { SharedLogPlan } from '../log/blocks/shared-log.js';
@@ -176,7 +176,9 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
     const appendedLog = new AppendedLog(durableLog, sync);
     const appendSync: CommitQueueParts['appendSync'] = (...entry) => appendedLog.appendSync(...entry);
     const queueParts = {
-      ...{ durableLog: appendedLog, pendingBytesMax: pendingLimit, randomId: platform.lineage },
+      durableLog: appendedLog,
+      pendingBytesMax: pendingLimit,
+      randomId: platform.lineage,
       ...(sync && { appendSync }),
     };
     let queue: CommitQueue | undefined;
@@ -184,7 +186,10 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
     const consumers = durableLog.positions && (await NamedConsumers.load(durableLog.positions, durableLog));
     const schedule = new SnapshotSchedule(plan.snapshotEvery ?? (durableLog.history === undefined ? {} : undefined));
     const { parts, archive } = await recoverStore({
-      ...{ settings, durableLog, consumers, schedule },
+      settings,
+      durableLog,
+      consumers,
+      schedule,
       retainsAll: () => retentionOf(settings, metadata, { log: durableLog, plan }) === 'all',
       allMetadata: [metadata, new StoredMetadata(idWindow, false, metadata)],
       createCommitter: (init) => (queue = new CommitQueue({ ...init, ...queueParts })),

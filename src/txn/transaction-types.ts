@@ -1,9 +1,9 @@
+import type { EventStream } from '../log/event-stream-types.js';
 import type { MemoirError } from '../platform/errors.js';
 import type { DomainEvent, Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { WrittenOf } from '../codecs/standard-schema/standard-types.js';
 import type { Batch, Change, Meta } from '../log/batch.js';
-import type { EventStream } from '../features/events/event-stream.js';
 import type { Writers } from '../projections/queries/view-types.js';
 import type { Expectation } from './expectation.js';
 

@@ -67,3 +67,14 @@ type CheckedAction<R, N, F> = F extends { readonly onDelete: 'setNull' }
   : unknown;
 
 type NullableField<R> = { [F in keyof R]: null extends R[F] ? F : never }[keyof R];
+
+/** A checked reference. The table that it refers to may not be defined yet. */
+export interface ReferenceDefinition {
+  readonly name: string;
+  readonly fields: readonly string[];
+  /** Returns the table that it refers to; undefined for its own table. */
+  readonly to: (() => unknown) | undefined;
+  readonly onDelete: OnDelete;
+  readonly deferrable: boolean;
+  readonly existing: 'refuse' | 'report';
+}

@@ -1,22 +1,29 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
-import { isCodec, isObject, type Codec, type TypeOf } from '../values/codec.js';
+import { isCodec, isObject, type Codec } from '../values/codec.js';
 import { checkAliases, withFieldOptions } from '../schema/field-options.js';
 import { checkIndex, PRIMARY } from './check-index.js';
-import { checkQuota } from '../../features/quotas/check-quota.js';
-import { checkExpires } from '../../features/expiry/expiry-definition.js';
-import { checkReferences, type ReferenceDefinition } from '../../features/references/check-reference.js';
 import { compileIndex, type IndexDefinition } from './index-definition.js';
 import { allowsUndefined } from '../values/codec.js';
 import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
 import { checkField, checkKeyField, isImmutable, rowFields, type RowFields } from './row-fields.js';
 import { shapeOf } from '../shapes/shape-from-codec.js';
 import { readSchema, type ReadSchema } from '../standard-schema/read-schema.js';
-import type { AcceptsOwnOutput, Schema, StandardInput } from '../standard-schema/standard-types.js';
+import type { Schema } from '../standard-schema/standard-types.js';
 import { hasMutableValues, type Shape } from '../shapes/shape.js';
-import type { NoReferences, Reference, ReferenceOptions } from './reference-types.js';
-import type { Declared, IndexSpec, PrimaryField, PrimaryKey, Quota, Table, TableOptions } from './table-types.js';
+import type { ReferenceDefinition } from './reference-types.js';
+import type { Quota, Table, TableOptions } from './table-types.js';
 
-export interface TableDefinition {
+/** The checked options of a table that the core only carries, and does not enforce. */
+export interface TableConstraints {
+  readonly references: readonly ReferenceDefinition[];
+  readonly limits: Quota | undefined;
+  /** The field that says when a row expires. */
+  readonly expires: string | undefined;
+}
+
+const NO_CONSTRAINTS: TableConstraints = { references: [], limits: undefined, expires: undefined };
+
+export interface TableDefinition extends TableConstraints {
   readonly codec: Codec;
   /** Checks and copies a row that was written before. */
   readonly normalize: Normalize;
@@ -33,10 +40,6 @@ export interface TableDefinition {
   /** True if callers pass the primary key as a single value, not as a tuple. */
   readonly bare: boolean;
   readonly indexes: readonly IndexDefinition[];
-  readonly references: readonly ReferenceDefinition[];
-  readonly limits: Quota | undefined;
-  /** The field that says when a row expires. */
-  readonly expires?: string | undefined;
   /** True if the size of the rows is counted, for a limit of the table or of the store. */
   readonly isMeasured?: boolean;
   /** True if older rows are migrated, which may change their keys and so make two rows collide. */
@@ -45,57 +48,26 @@ export interface TableDefinition {
 
 const definitions = new WeakMap<object, TableDefinition>();
 
-/**
- * Defines a table: the codec of its rows, its primary key and its indexes. The whole definition is validated here.
- *
- * @param codec an io-ts codec of an object: `t.strict`, `t.type`, `t.partial`, intersections of those, `t.readonly`;
- *   a tagged union of objects. Or a Standard Schema of the same, from Zod, Valibot or ArkType for example
- * @param options `primaryKey`: one field, or a tuple of fields; `indexes`: by name, see {@link IndexSpec};
- *   `references`: by name, see {@link Reference}; `aliases`, `fields`, `limits` and `expires`: see
- *   {@link TableOptions}
- * @returns the definition to pass to `createStore`
- * @throws `DefinitionInvalid` with the path of the problem and what to do about it
- *
- * @example
- * ```ts
- * import * as t from 'io-ts';
- * import { table } from 'memoir';
- *
- * const queues = table(t.strict({ name: t.string }), { primaryKey: 'name' });
- * const Task = t.readonly(t.strict({ id: t.string, queue: t.string, priority: t.number, tags: t.array(t.string) }));
- * const tasks = table(Task, {
- *   primaryKey: 'id',
- *   references: { queue: { fields: ['queue'], to: () => queues, onDelete: 'cascade' } },
- *   indexes: {
- *     byQueue: ['queue', 'priority'],
- *     byTag: { each: 'tags' },
- *     urgent: { on: ['priority'], where: (task) => task.priority > 8 },
- *   },
- * });
- * console.log(Object.keys(tasks.indexes).join(' ')); // byQueue byTag urgent
- * ```
- */
-export function table<
-  C extends Schema,
-  const P extends PrimaryField<R> | readonly [PrimaryField<R>, ...PrimaryField<R>[]],
-  const I extends Readonly<Record<string, IndexSpec<R>>>,
-  const F extends Readonly<Record<string, Reference<R>>> = NoReferences,
-  // Names the row type for the parameters. The result does not use it, or it would be inferred from the expected type.
-  R = TypeOf<C>,
->(
-  codec: C & NoInfer<AcceptsOwnOutput<C>>,
-  options: TableOptions<R, P, I> & ReferenceOptions<R, P, F>,
-): Table<TypeOf<C>, PrimaryKey<TypeOf<C>, P>, Declared<I>, StandardInput<C>, NoInfer<Known<F>>> {
-  return defineTable(readSchema(codec, true), options as never) as never;
-}
-
-/** A table without references has the same type as one whose references are not known. */
-type Known<F> = [keyof F] extends [never] ? unknown : F;
-
 type AnyOptions = TableOptions<never, unknown, unknown> & { readonly references?: unknown };
 
-/** As `table`, for a schema that has been read. */
-export function defineTable({ codec, schema, validate }: ReadSchema, options: AnyOptions): Table {
+export type CheckConstraints = (
+  options: AnyOptions,
+  codec: Codec,
+  fields: RowFields,
+  primaryKey: readonly string[],
+) => TableConstraints;
+
+/** As `table`, for the tables that the library defines itself, which have no constraints. */
+export function plainTable(codec: Schema, options: Pick<AnyOptions, 'primaryKey' | 'indexes'>): Table {
+  return defineTable(readSchema(codec, true), options);
+}
+
+/** Implements `table`, for a schema that has been read. */
+export function defineTable(
+  { codec, schema, validate }: ReadSchema,
+  options: AnyOptions,
+  checkConstraints: CheckConstraints = () => NO_CONSTRAINTS,
+): Table {
   if (!isCodec(codec)) throw invalid('codec', `must be an io-ts codec or a Standard Schema, got ${show(codec)}`);
   if (!isObject(options)) throw invalid('options', 'must be { primaryKey, indexes }');
   const fields = rowFields(codec);
@@ -117,9 +89,7 @@ export function defineTable({ codec, schema, validate }: ReadSchema, options: An
     hasMutableValues: hasMutableValues(shape),
     bare: !Array.isArray(options.primaryKey),
     indexes,
-    references: checkReferences(options.references, fields, primaryKey),
-    limits: checkQuota('limits', options.limits),
-    expires: checkExpires(options.expires, codec, fields),
+    ...checkConstraints(options, codec, fields, primaryKey),
   };
   const result = Object.freeze({ primaryKey, indexes: Object.freeze({ ...specs }), ...(schema && { schema }) });
   definitions.set(result, definition);
@@ -131,6 +101,12 @@ export function definitionOf(name: string, result: Table, path = `tables.${name}
   const definition = isObject(result) ? definitions.get(result) : undefined;
   if (definition === undefined) throw invalid(path, `must be a table made by table(codec, …), got ${show(result)}`);
   return definition;
+}
+
+/** The names of the options among its constraints that a table declares. */
+export function declaredConstraints({ references, limits, expires }: TableConstraints): readonly string[] {
+  const declared = { references: references[0], limits: limits?.rows ?? limits?.bytes, expires };
+  return Object.entries(declared).flatMap(([name, value]) => (value === undefined ? [] : [name]));
 }
 
 /** Compiles an index that is added to an existing table. @throws `DefinitionInvalid` */

@@ -1,6 +1,6 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import type { Shape } from '../shapes/shape.js';
 import { isObject } from '../values/codec.js';
-import type { EventDefinition } from '../../features/events/event.js';
 import type { Normalize } from '../values/validate-and-copy.js';
 import type { RowSchema, TableSchema } from '../schema/store-schema.js';
 import type { TableDefinition } from '../definitions/table.js';
@@ -47,10 +47,21 @@ export interface CurrentSchema {
   readonly unknownFields?: UnknownFieldShapes | undefined;
 }
 
+/** What the definition of an event type says about its data. */
+export interface EventSchema {
+  /** Checks and copies data that were emitted before. */
+  readonly normalize: Normalize;
+  readonly shape: Shape;
+  /** Former names of the type. */
+  readonly aliases: readonly string[];
+  /** The steps to versions 2, 3 …, in order. */
+  readonly migrations: readonly MigrationStep[];
+}
+
 /** The definitions of a store, and its migration steps. */
 export interface StoreDefinitions {
   readonly definitions: ReadonlyMap<string, TableDefinition>;
-  readonly events?: ReadonlyMap<string, EventDefinition>;
+  readonly events?: ReadonlyMap<string, EventSchema>;
   readonly migrate?: unknown;
   readonly drop?: DroppedTables;
   readonly unknownFields?: UnknownFieldShapes;

@@ -70,7 +70,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
   conflict: ReadConflict | undefined;
 
   constructor(start: AsyncTransactionStart) {
-    const { engine, log, committer, pending } = start.parts;
+    const { engine, log, committer, pending, pendingEvents } = start.parts;
     this.#start = start;
     this.version = committer.version;
     this.offset = committer.head;
@@ -82,7 +82,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     this.#reverts = committer.head > log.head ? committer.reverts : undefined;
     // Looked up each time: after a snapshot, the next event replaces the map.
     const streams = { get: (stream: string) => pending.streams.get(stream) };
-    this.#streams = new StreamReads(log, committer, streams, this.offset, (conflict) => {
+    this.#streams = new StreamReads(log, pendingEvents, streams, this.offset, (conflict) => {
       throw this.giveUp(conflict);
     });
     this.#failed = new Promise((_, reject) => {

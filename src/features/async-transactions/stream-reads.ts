@@ -1,14 +1,14 @@
 import { show } from '../../platform/errors.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
-import type { Committer } from '../../txn/commit/committer.js';
 import type { StreamHeads } from '../events/emitted-events.js';
+import type { PendingEvents } from '../events/pending-events.js';
 import { streamIndexOf } from '../events/stream-index.js';
 import type { ReadConflict } from './read-conflict.js';
 
 /** The last positions of the event streams that a transaction has read or appended to. */
 export class StreamReads implements StreamHeads {
   readonly #log: MemoryLog;
-  readonly #committer: Committer;
+  readonly #pending: PendingEvents;
   readonly #present: StreamHeads;
   readonly #offset: number;
   readonly #onConflict: (conflict: ReadConflict) => never;
@@ -21,13 +21,13 @@ export class StreamReads implements StreamHeads {
    */
   constructor(
     log: MemoryLog,
-    committer: Committer,
+    pending: PendingEvents,
     present: StreamHeads,
     offset: number,
     onConflict: (conflict: ReadConflict) => never,
   ) {
     this.#log = log;
-    this.#committer = committer;
+    this.#pending = pending;
     this.#present = present;
     this.#offset = offset;
     this.#onConflict = onConflict;
@@ -52,10 +52,7 @@ export class StreamReads implements StreamHeads {
 
   /** The offset of the last batch with an event of a stream; 0 if the log has none. */
   #lastOffset(stream: string, head: number): number {
-    return (
-      (this.#committer.pendingEvents.of(stream).at(-1) ?? streamIndexOf(this.#log).atOrBefore(stream, head))?.offset ??
-      0
-    );
+    return (this.#pending.of(stream).at(-1) ?? streamIndexOf(this.#log).atOrBefore(stream, head))?.offset ?? 0;
   }
 }
 

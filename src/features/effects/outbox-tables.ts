@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
 import { invalidDefinition as invalid } from '../../platform/errors.js';
-import { definitionOf, table, type TableDefinition } from '../../codecs/definitions/table.js';
+import { definitionOf, plainTable, type TableDefinition } from '../../codecs/definitions/table.js';
 
 // The tables are in the store like any others, so that snapshots, replicas and exports have them. Only the store writes
 // them. A user's table cannot have their names in a store that has effects.
@@ -46,10 +46,10 @@ export function withOutboxTables(
 ): ReadonlyMap<string, TableDefinition> {
   const order = ['effect', 'offset', 'place'] as const;
   const own = {
-    [EFFECTS_TABLE]: table(EffectRow, { primaryKey: 'name' }),
-    [DELIVERIES_TABLE]: table(DeliveryRow, {
+    [EFFECTS_TABLE]: plainTable(EffectRow, { primaryKey: 'name' }),
+    [DELIVERIES_TABLE]: plainTable(DeliveryRow, {
       primaryKey: 'key',
-      indexes: { inOrder: order, parked: { on: order, where: ({ parked }) => parked !== undefined } },
+      indexes: { inOrder: order, parked: { on: order, where: ({ parked }: DeliveryRow) => parked !== undefined } },
     }),
   };
   const taken = Object.keys(own).find((name) => definitions.has(name));

@@ -2,6 +2,7 @@ import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { MemoirError } from '../../platform/errors.js';
+import type { EventDefinitions } from '../events/emitted-events.js';
 import type { ErasureParts } from './erasure-parts.js';
 
 /** Checks data whose old texts were replaced. */
@@ -15,9 +16,10 @@ export interface ReplacementCheck {
  * older definition. @throws `EventInvalid`, `RowInvalid`
  */
 export function checkReplacements({ engine, settings }: Pick<ErasureParts, 'engine' | 'settings'>): ReplacementCheck {
+  const events: EventDefinitions = settings.events;
   return {
     event(type, before, after) {
-      if (isBroken(settings.events.get(type), before, after))
+      if (isBroken(events.get(type), before, after))
         throw new MemoirError('EventInvalid', messageFor(`an event ${type}`), { event: type });
     },
     row(table, before, after) {

@@ -4,7 +4,7 @@ import type { ProjectionParts } from '../projections/projections-feature.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
 import type { StoreErasure } from './erasure-plan.js';
-import { personalRules, type PersonalRule } from './personal-fields.js';
+import { personalRules, type PersonalRule } from '../events/personal-fields.js';
 
 export interface ErasureSettings {
   readonly personalMeta: readonly PersonalRule[];

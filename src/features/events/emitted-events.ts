@@ -4,6 +4,7 @@ import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limit
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import type { AnyEvent } from '../../log/batch.js';
 import type { Erasures } from '../../log/erasures.js';
+import type { AnyStreamEvent } from '../../log/event-stream-types.js';
 import { handOutEvent } from '../../log/hand-out.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import { messageOf } from '../../platform/error-message.js';
@@ -11,8 +12,9 @@ import { checkOptions, MemoirError, show, type ErrorFields } from '../../platfor
 import { checkStack, isStackFull } from '../../platform/stack-guard.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { batchTooLarge, type WriteContext } from '../../txn/writes/write-context.js';
-import { LoggedStream, streamEvent, type AnyStreamEvent } from './event-stream.js';
+import { LoggedStream, streamEvent } from './event-stream.js';
 import type { EventDefinition } from './event.js';
+import type { PendingEvents } from './pending-events.js';
 
 /** The event types of a store, by name. */
 export type EventDefinitions = ReadonlyMap<string, EventDefinition>;
@@ -165,9 +167,14 @@ export function refusal(event: string, error: unknown): MemoirError {
 export type OpenStream = (name: string, head: number, own: readonly AnyStreamEvent[]) => LoggedStream;
 
 /** Opens streams for transactions, which also see the events of pending batches. */
-export function streamOpener(log: RetainedLog, committer: Committer, erasures: Erasures): OpenStream {
+export function streamOpener(
+  log: RetainedLog,
+  committer: Committer,
+  pendingEvents: PendingEvents,
+  erasures: Erasures,
+): OpenStream {
   return (name, head, own) => {
-    const pending = erasures.isRunning ? scrubbedEvents(name, committer, erasures) : committer.pendingEvents.of(name);
+    const pending = erasures.isRunning ? scrubbedEvents(name, committer, erasures) : pendingEvents.of(name);
     // A stream reads up to its head, so it need not copy a list that may grow.
     const { length } = pending;
     const tail = { at: (index: number) => (index < length ? pending[index] : own[index - length]) };

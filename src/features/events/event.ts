@@ -1,28 +1,44 @@
+import type { FieldNotes, Input } from '../../codecs/definitions/table-types.js';
+import type { EventSchema } from '../../codecs/evolution/current-schema.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
 import { isCodec, isObject, type Codec, type TypeOf } from '../../codecs/values/codec.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
-import type { EventCodec, EventOptions } from '../../codecs/definitions/event-types.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { checkAliases, withFieldOptions } from '../../codecs/schema/field-options.js';
 import { normalizer, type Normalize } from '../../codecs/values/validate-and-copy.js';
-import { personalRules, type PersonalRule } from '../erasure/personal-fields.js';
+import { personalRules, type PersonalFields, type PersonalRule } from './personal-fields.js';
 import { dataFields } from '../../codecs/definitions/row-fields.js';
 import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import { readSchema, type ReadSchema } from '../../codecs/standard-schema/read-schema.js';
-import type { Schema, StandardInput } from '../../codecs/standard-schema/standard-types.js';
-import type { Shape } from '../../codecs/shapes/shape.js';
-import { checkMigrationSteps, type MigrationStep } from '../../codecs/evolution/migration-steps.js';
+import type { Schema, StandardInput, Takes } from '../../codecs/standard-schema/standard-types.js';
+import { checkMigrationSteps } from '../../codecs/evolution/migration-steps.js';
 
-export interface EventDefinition {
-  /** Checks and copies data that were emitted before. */
-  readonly normalize: Normalize;
+/** The result of `event`: the codec of an event's data, with its options. */
+export interface EventCodec<D, W = unknown> extends Codec, Takes<W> {
+  readonly is: (value: unknown) => value is D;
+}
+
+/** Options for reading an event type from older logs, and for erasing it. */
+export interface EventOptions<D> {
+  /** Former names of the type. */
+  readonly aliases?: readonly string[];
+  /** By field: its former names, and its default for data written without it. */
+  readonly fields?: NoInfer<{ readonly [F in keyof D & string]?: FieldNotes<Input<D[F]>> }>;
+  /**
+   * Migration steps, by the version that each produces: `{ 2: (data) => … }`. The type's version is that of its last
+   * step, or 1 without steps. Steps must be pure functions.
+   */
+  readonly migrate?: { readonly [version: number]: (data: never) => unknown };
+  /**
+   * Which fields are personal, and whose they are; a list if they belong to several persons, and an empty one if there
+   * are none. `erase` then replaces exactly these. Default: it searches the data for old texts.
+   */
+  readonly personal?: NoInfer<PersonalFields<D> | readonly PersonalFields<D>[]>;
+}
+
+export interface EventDefinition extends EventSchema {
   /** Checks and copies data that are being emitted. It is `normalize`, unless a Standard Schema has to run. */
   readonly validate: Normalize;
-  readonly shape: Shape;
-  /** Former names of the type. */
-  readonly aliases: readonly string[];
-  /** The steps to versions 2, 3 …, in order. */
-  readonly migrations: readonly MigrationStep[];
   /** Undefined if the type does not declare its personal fields. */
   readonly personal: readonly PersonalRule[] | undefined;
 }

@@ -1,6 +1,7 @@
 import type { Erasures } from '../../log/erasures.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { streamOpener, type OpenStream } from './emitted-events.js';
+import { PendingEvents } from './pending-events.js';
 import { checkStreamExpectation } from './stream-expectation.js';
 import { StreamState, type StreamStateSettings } from './stream-state/stream-state.js';
 import { rowsOf } from './stream-state/stream-tables.js';
@@ -11,6 +12,7 @@ export type EventSettings = Pick<StreamStateSettings, 'events' | 'streamPrefixes
 interface EventStreams {
   /** Opens a stream as transactions see it in the log. */
   readonly openStream: OpenStream;
+  readonly pendingEvents: PendingEvents;
   readonly streamState: StreamState;
 }
 
@@ -21,7 +23,8 @@ export type EventParts = Needed & EventStreams;
 export function addEvents(parts: Needed): EventStreams {
   const { settings, engine, pending, classes } = parts;
   const { hooks } = parts.transactions;
-  const openStream = streamOpener(parts.retained, parts.committer, parts.erasures);
+  const pendingEvents = new PendingEvents(parts.committer.pending);
+  const openStream = streamOpener(parts.retained, parts.committer, pendingEvents, parts.erasures);
   const streamState = new StreamState(settings, pending);
   const rows = rowsOf(engine);
   const context: EventContext = { definitions: settings.events, metadata: pending, openStream, streamState, rows };
@@ -30,5 +33,5 @@ export function addEvents(parts: Needed): EventStreams {
   hooks.openEvents = (tx) => new TransactionEvents(tx, context);
   if (streamState.hasTables) hooks.add('storeEvents', (tx, changes) => streamState.record(tx, changes));
   hooks.add('stamp', (tx) => streamState.recordPrefixes(tx));
-  return { openStream, streamState };
+  return { openStream, pendingEvents, streamState };
 }

@@ -1,9 +1,10 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
+import type { EventStream } from '../../log/event-stream-types.js';
 import type { Abort } from '../../platform/abort.js';
 import type { ReadOptions } from '../past-states/past-types.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
 import { checkStream } from './emitted-events.js';
-import { LoggedStream, type EventStream } from './event-stream.js';
+import { LoggedStream } from './event-stream.js';
 import type { EventParts } from './events-feature.js';
 import { visibleRows } from './stream-state/stream-tables.js';
 

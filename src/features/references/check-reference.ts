@@ -1,18 +1,7 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { isObject } from '../../codecs/values/codec.js';
-import type { OnDelete } from '../../codecs/definitions/reference-types.js';
+import type { ReferenceDefinition } from '../../codecs/definitions/reference-types.js';
 import { checkField, checkKeyField, type RowFields } from '../../codecs/definitions/row-fields.js';
-
-/** A checked reference. The table that it refers to may not be defined yet. */
-export interface ReferenceDefinition {
-  readonly name: string;
-  readonly fields: readonly string[];
-  /** Returns the table that it refers to; undefined for its own table. */
-  readonly to: (() => unknown) | undefined;
-  readonly onDelete: OnDelete;
-  readonly deferrable: boolean;
-  readonly existing: 'refuse' | 'report';
-}
 
 const OPTIONS = ['fields', 'to', 'onDelete', 'deferrable', 'existing'];
 

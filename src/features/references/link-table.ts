@@ -1,7 +1,7 @@
+import type { ReferenceDefinition } from '../../codecs/definitions/reference-types.js';
 import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
-import type { ReferenceDefinition } from './check-reference.js';
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import { keyTypesOf } from '../../codecs/definitions/key-types.js';
 import { compileAddedIndex, definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';

@@ -1,5 +1,5 @@
-import type { ReferenceDefinition } from './check-reference.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { ReferenceDefinition } from '../../codecs/definitions/reference-types.js';
 import { compareKeys, type Key, type KeyPart } from '../../codecs/keys/key.js';
 import { prefixInterval, type KeyInterval } from '../../codecs/keys/key-range.js';
 import { getOwn } from '../../codecs/values/plain-data.js';

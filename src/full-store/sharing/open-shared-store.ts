@@ -136,7 +136,9 @@ async function recover(
     const metadata = new StoredMetadata(idWindow, stateHash);
     try {
       const recovered = await recoverStore({
-        ...{ settings, durableLog: log, schedule },
+        settings,
+        durableLog: log,
+        schedule,
         allMetadata: [metadata, new StoredMetadata(idWindow, false, metadata)],
         createCommitter: (init) => (queue = new CommitQueue({ ...init, ...options, randomId: platform.lineage })),
       });

@@ -1,4 +1,4 @@
-import type { PersonalFields } from '../../features/erasure/personal-fields.js';
+import type { PersonalFields } from '../../features/events/personal-fields.js';
 import type { Meta } from '../../log/batch.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { Migrate } from '../../codecs/evolution/current-schema.js';

@@ -26,7 +26,6 @@ import { CommitCounts, type Committer } from './committer.js';
 import { encodeBatch } from './encode-batch.js';
 import type { LogSharing } from './log-sharing.js';
 import type { PendingBatch as Pending } from './pending-batch.js';
-import { PendingEvents } from './pending-events.js';
 import { rejectWaiters, type Waiter } from './waiter.js';
 
 export interface CommitQueueParts {
@@ -62,7 +61,7 @@ const GROUP_BYTES = 1 << 22;
 export class CommitQueue implements Committer {
   readonly #parts: CommitQueueParts;
   readonly #pending: Pending[] = [];
-  readonly pendingEvents = new PendingEvents(this.#pending);
+  readonly pending: Committer['pending'] = this.#pending;
   readonly #waiters: Waiter[] = [];
   #pendingBytes = 0;
   /** The encoded batch between `prepare` and `commit`. */

@@ -2,7 +2,6 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Feed } from '../../log/memory/feed.js';
 import type { Log } from '../../log/log.js';
 import type { Retention } from '../../projections/history/retention.js';
-import { PendingEvents } from './pending-events.js';
 
 /** What a store has committed since it was opened. Batches of other processes do not count. */
 export class CommitCounts {
@@ -28,7 +27,8 @@ export interface Committer {
   readonly version: number;
   /** The batches that are not in the log yet, oldest first. */
   readonly pendingBatches: Iterable<AnyBatch>;
-  readonly pendingEvents: PendingEvents;
+  /** The same as a list, which changes in place. An entry keeps its identity as long as its batch is pending. */
+  readonly pending: readonly { readonly batch: AnyBatch }[];
   /** How often pending batches were reverted. Only happens if other processes write to the log, too. */
   readonly reverts: number;
   readonly counts: CommitCounts;
@@ -54,7 +54,7 @@ export interface Committer {
 /** For stores in memory: a batch is in the log, and subscribers have received it, before `transact` returns. */
 export class MemoryCommitter implements Committer {
   readonly pendingBatches: readonly AnyBatch[] = [];
-  readonly pendingEvents = new PendingEvents([]);
+  readonly pending = [];
   readonly reverts = 0;
   readonly counts = new CommitCounts();
   readonly pendingBytes = 0;

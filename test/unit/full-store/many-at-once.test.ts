@@ -10,7 +10,7 @@ import { ReadRanges } from '../../../src/projections/queries/live/read-ranges.js
 import { TableState } from '../../../src/projections/tables/table-state.js';
 import { OwnTable } from '../../../src/features/async-transactions/own-writes.js';
 import { CommitQueue } from '../../../src/txn/commit/commit-queue.js';
-import { PendingEvents } from '../../../src/txn/commit/pending-events.js';
+import { PendingEvents } from '../../../src/features/events/pending-events.js';
 import { callsOf, expectLinear } from '../../support/growth.js';
 import { MemoryMedium } from '../../support/memory-byte-log.js';
 

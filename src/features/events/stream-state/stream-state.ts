@@ -1,6 +1,7 @@
 import type { AnyChange } from '../../../log/batch.js';
+import type { AnyStreamEvent } from '../../../log/event-stream-types.js';
 import type { StoredMetadata } from '../../encoding/stored-metadata.js';
-import { streamEvent, type AnyStreamEvent } from '../event-stream.js';
+import { streamEvent } from '../event-stream.js';
 import type { EventDefinitions } from '../emitted-events.js';
 import { streamsSequence } from '../../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 
 import { invalidDefinition as invalid, MemoirError, show } from '../../../platform/errors.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { definitionOf, table, type TableDefinition } from '../../../codecs/definitions/table.js';
+import { definitionOf, plainTable, type TableDefinition } from '../../../codecs/definitions/table.js';
 import { EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
 import type { Key } from '../../../codecs/keys/key.js';
 import type { Log } from '../../../log/log.js';
@@ -88,8 +88,8 @@ export function withStreamTables(
     throw invalid(`tables.${taken}`, 'a store with `streamsAsState` has a table of this name. Choose another');
   return new Map([
     ...definitions,
-    [EVENTS_TABLE, definitionOf(EVENTS_TABLE, table(EventRow, { primaryKey: ['stream', 'position'] }))],
-    [STREAMS_TABLE, definitionOf(STREAMS_TABLE, table(StreamRow, { primaryKey: 'stream' }))],
+    [EVENTS_TABLE, definitionOf(EVENTS_TABLE, plainTable(EventRow, { primaryKey: ['stream', 'position'] }))],
+    [STREAMS_TABLE, definitionOf(STREAMS_TABLE, plainTable(StreamRow, { primaryKey: 'stream' }))],
   ]);
 }
 

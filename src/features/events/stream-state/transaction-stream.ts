@@ -1,5 +1,5 @@
+import type { AnyStreamEvent, StreamRange } from '../../../log/event-stream-types.js';
 import { MemoirError, show } from '../../../platform/errors.js';
-import type { AnyStreamEvent, StreamRange } from '../event-stream.js';
 import { StateStream, type AnyStream } from './state-stream.js';
 
 /** What a stream needs of its transaction. */

@@ -4,7 +4,7 @@ import { messageOf } from '../../../platform/error-message.js';
 import { invalidDefinition as invalid, show } from '../../../platform/errors.js';
 import { isCodec, isObject, type TypeOf } from '../../../codecs/values/codec.js';
 import type { Events, NoEvents } from '../../../codecs/definitions/event-types.js';
-import { defineTable, definitionOf, table, type TableDefinition } from '../../../codecs/definitions/table.js';
+import { defineTable, definitionOf, plainTable, type TableDefinition } from '../../../codecs/definitions/table.js';
 import type { Table, Tables } from '../../../codecs/definitions/table-types.js';
 import { toMemoirError } from '../../../codecs/bytes/value-error.js';
 import { readSchema } from '../../../codecs/standard-schema/read-schema.js';
@@ -261,7 +261,7 @@ function valueTable({ value, initial }: AnyProjection): Pick<StoredValue, 'table
   const row = t.strict({ id: t.string, value: codec as t.Mixed });
   if (validate === undefined) {
     if (!codec.is(initial)) throw invalid('initial', `must be a value of ${codec.name}, got ${show(initial)}`);
-    return { table: table(row, { primaryKey: 'id' }), initial: cloneData(initial) };
+    return { table: plainTable(row, { primaryKey: 'id' }), initial: cloneData(initial) };
   }
   const validateRow: Normalize = (given, limits) => {
     const output = validate((given as { readonly value?: unknown }).value, limits);

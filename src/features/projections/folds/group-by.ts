@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 
 import { invalidDefinition as invalid, show } from '../../../platform/errors.js';
 import { rowFields, type RowFields } from '../../../codecs/definitions/row-fields.js';
-import { definitionOf, table, type TableDefinition } from '../../../codecs/definitions/table.js';
+import { definitionOf, plainTable, type TableDefinition } from '../../../codecs/definitions/table.js';
 import type { Declared, Input, PrimaryKey, RowOf, Table, Tables } from '../../../codecs/definitions/table-types.js';
 import { codeOf } from '../definition/fold-indexes.js';
 import { readyMadeProjection, type FoldParameters } from '../definition/projection.js';
@@ -144,14 +144,14 @@ class Groups {
     const state = t.strict({ ...parts, rows: t.number, ...columns('s', this.#summed, () => Sum), ...nulls });
     const primaryKey = this.#isBare ? this.#by[0] : this.#by;
     const tables: Record<string, Table> = {
-      [this.#name]: table(rows, { primaryKey, indexes } as never),
-      [this.#groups]: table(state, { primaryKey: Object.keys(parts) as never }),
+      [this.#name]: plainTable(rows, { primaryKey, indexes }),
+      [this.#groups]: plainTable(state, { primaryKey: Object.keys(parts) }),
     };
     for (const field of this.#ordered) {
       // All values of the field in order, so that the next minimum is found when the current one is removed.
       const value = fieldCodec('measures', field, this.#fields);
       const order = [...Object.keys(parts), 'value', ...Object.keys(key)];
-      tables[this.#valuesOf(field)] = table(t.strict({ ...parts, ...key, value }), { primaryKey: order as never });
+      tables[this.#valuesOf(field)] = plainTable(t.strict({ ...parts, ...key, value }), { primaryKey: order });
     }
     return tables;
   }

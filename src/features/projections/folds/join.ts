@@ -6,7 +6,7 @@ import type { AcceptsOwnOutput, Schema, WrittenOf } from '../../../codecs/standa
 import type { Codec, TypeOf } from '../../../codecs/values/codec.js';
 import { PRIMARY } from '../../../codecs/definitions/check-index.js';
 import { rowFields } from '../../../codecs/definitions/row-fields.js';
-import { defineTable, definitionOf, table, type TableDefinition } from '../../../codecs/definitions/table.js';
+import { defineTable, definitionOf, plainTable, type TableDefinition } from '../../../codecs/definitions/table.js';
 import type { Declared, IndexesOf, PrimaryKey, RowOf, Tables } from '../../../codecs/definitions/table-types.js';
 import { codeOf } from '../definition/fold-indexes.js';
 import { readyMadeProjection } from '../definition/projection.js';
@@ -170,7 +170,7 @@ class Joined {
     const joined = columns('row', key, (field) => fieldCodec('primaryKey', field, rowFields(row)));
     const primaryKey = [...Object.keys(left), ...Object.keys(right)];
     const indexes = { byRight: Object.keys(right), byRow: Object.keys(joined) };
-    return { [this.#pairs]: table(t.strict({ ...left, ...right, ...joined }), { primaryKey, indexes } as never) };
+    return { [this.#pairs]: plainTable(t.strict({ ...left, ...right, ...joined }), { primaryKey, indexes }) };
   }
 
   /** Removes the pairs of the row before a change, and adds those of the row after it. */

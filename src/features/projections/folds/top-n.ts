@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 
 import { invalidDefinition as invalid, show } from '../../../platform/errors.js';
 import { rowFields } from '../../../codecs/definitions/row-fields.js';
-import { table, type TableDefinition } from '../../../codecs/definitions/table.js';
+import { plainTable, type TableDefinition } from '../../../codecs/definitions/table.js';
 import type { IndexesOf, Input, PrimaryField, RowOf, Table, Tables } from '../../../codecs/definitions/table-types.js';
 import { readyMadeProjection } from '../definition/projection.js';
 import type { Projection } from '../definition/projection-types.js';
@@ -102,7 +102,7 @@ class Ranking {
     this.#source = source;
     this.options = { name, index, n, by: [...(by as readonly string[])], reverse };
     const row = t.strict({ ...fieldCodecs('by', by, rowFields(codec)), rank: t.number, row: codec as t.Mixed });
-    this.table = table(row, { primaryKey: (by.length === 0 ? 'rank' : [...by, 'rank']) as never });
+    this.table = plainTable(row, { primaryKey: by.length === 0 ? 'rank' : [...by, 'rank'] });
   }
 
   changed(tx: FoldTables, { before, after }: FoldedChange): void {

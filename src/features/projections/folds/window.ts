@@ -6,7 +6,7 @@ import type { TypeOf } from '../../../codecs/values/codec.js';
 import type { Events } from '../../../codecs/definitions/event-types.js';
 import { eventCodecOf } from '../../events/event.js';
 import { rowFields } from '../../../codecs/definitions/row-fields.js';
-import { table } from '../../../codecs/definitions/table.js';
+import { plainTable } from '../../../codecs/definitions/table.js';
 import type { Table } from '../../../codecs/definitions/table-types.js';
 import { readyMadeProjection } from '../definition/projection.js';
 import type { FoldedBatch, Projection } from '../definition/projection-types.js';
@@ -84,7 +84,8 @@ export function window<
   const sums = averages.map(([measure]) => [sumOf(measure), t.number]);
   const nulls = averages.filter(([, one]) => readsNull(one, fields)).map(([measure]) => [nullsOf(measure), NullCount]);
   const states = `${name}.sums`;
-  const byStart = (props: t.Props): Table => table(t.strict({ start: t.number, ...props }), { primaryKey: 'start' });
+  const byStart = (props: t.Props): Table =>
+    plainTable(t.strict({ start: t.number, ...props }), { primaryKey: 'start' });
   const tables = {
     [name]: byStart(measuredCodecs(measures, fields)),
     [states]: byStart({ [ROWS]: t.number, ...(Object.fromEntries([...sums, ...nulls]) as t.Props) }),

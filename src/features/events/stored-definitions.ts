@@ -1,17 +1,17 @@
 import { invalidDefinition, MemoirError } from '../../platform/errors.js';
-import { toMemoirError, ValueError } from '../bytes/value-error.js';
-import type { Migrate } from '../evolution/current-schema.js';
-import { joinRows } from '../evolution/schema-resolution.js';
-import { readSchema, type RowSchema, type TableSchema } from '../schema/store-schema.js';
-import { codecFromShape } from '../shapes/codec-from-shape.js';
-import { joinFields } from '../shapes/join-fields.js';
-import { shapeToJson } from '../shapes/shape-json.js';
-import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';
-import type { Codec } from '../values/codec.js';
-import { event } from '../../features/events/event.js';
-import type { CodecEvents } from './event-types.js';
-import { table } from './table.js';
-import type { Table, Tables } from './table-types.js';
+import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
+import type { Migrate } from '../../codecs/evolution/current-schema.js';
+import { joinRows } from '../../codecs/evolution/schema-resolution.js';
+import { readSchema, type RowSchema, type TableSchema } from '../../codecs/schema/store-schema.js';
+import { codecFromShape } from '../../codecs/shapes/codec-from-shape.js';
+import { joinFields } from '../../codecs/shapes/join-fields.js';
+import { shapeToJson } from '../../codecs/shapes/shape-json.js';
+import type { FieldShape, RecordShape, Shape } from '../../codecs/shapes/shape.js';
+import type { Codec } from '../../codecs/values/codec.js';
+import { event } from './event.js';
+import type { CodecEvents } from '../../codecs/definitions/event-types.js';
+import { plainTable } from '../../codecs/definitions/table.js';
+import type { Table, Tables } from '../../codecs/definitions/table-types.js';
 
 /** Definitions that were read from files, to pass to `openStore` with `readOnly: true`. */
 export interface StoredDefinitions {
@@ -77,7 +77,7 @@ export function refuseStoredTables(tables: Tables): void {
 }
 
 function tableOf({ row, primaryKey, bare }: TableSchema): Table {
-  const made = table(codecFromShape(row), { primaryKey: (bare ? primaryKey[0] : primaryKey) as never });
+  const made = plainTable(codecFromShape(row), { primaryKey: bare ? primaryKey[0] : primaryKey });
   storedTables.add(made);
   return made;
 }

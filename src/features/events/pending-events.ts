@@ -1,5 +1,8 @@
-import { streamEvent, type AnyStreamEvent } from '../../features/events/event-stream.js';
-import type { PendingBatch } from './pending-batch.js';
+import type { AnyStreamEvent } from '../../log/event-stream-types.js';
+import { streamEvent } from './event-stream.js';
+import type { Committer } from '../../txn/commit/committer.js';
+
+type PendingBatch = Committer['pending'][number];
 
 /** Finds the events of a stream in the pending batches, without reading all of them for each stream. */
 export class PendingEvents {
