@@ -29,12 +29,11 @@ export function tour({ store, source }: TimeMachine): void {
   using past = store.asOf(half);
 
   section(source.name, 'summary(store.now())', describe(db));
-  section('The same, after the first commit, half of all, and all', 'summary(store.asOf(offset))', [
-    ...moments(commits).map((place) => {
-      using then = store.asOf(offsetOf(store, commitAt(place)(db)!.id)!);
-      return describe(then).join('; ');
-    }),
-  ]);
+  const earlier = moments(commits).map((place) => {
+    using then = store.asOf(offsetOf(store, commitAt(place)(db)!.id)!);
+    return describe(then).join('; ');
+  });
+  section('The same, after the first commit, half of all, and all', 'summary(store.asOf(offset))', earlier);
   section('Files by extension', "db.files.scan('byExtension', { prefix: [extension] })", byExtension(show)(db));
   section('Files by who changed them last', "db.files.scan('byAuthor', { prefix: [author] })", byAuthor(db));
   section('Most changed paths', 'mostChanged(5)(store.now())', changes(show)(db));

@@ -226,7 +226,7 @@ export class ReplicatedFsm {
   }
 
   #wake(): void {
-    for (const wake of [...this.#waits]) wake();
+    for (const wake of Array.from(this.#waits)) wake();
   }
 }
 

@@ -57,7 +57,7 @@ export class BlockMedium {
   }
 
   wake(): void {
-    for (const wake of [...this.waiting]) wake();
+    for (const wake of Array.from(this.waiting)) wake();
   }
 }
 

@@ -156,7 +156,7 @@ function snapshotStoreOf({ snapshots }: MemoryMedium): SnapshotStore {
       return Promise.resolve();
     },
     dropAfter(offset) {
-      for (const saved of [...snapshots.keys()]) if (saved > offset) snapshots.delete(saved);
+      for (const saved of Array.from(snapshots.keys())) if (saved > offset) snapshots.delete(saved);
       return Promise.resolve();
     },
   };

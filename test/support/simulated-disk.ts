@@ -324,7 +324,7 @@ function withPromises(file: SyncDiskFile): DiskFile {
 
 function applyDirectoryChange(names: Map<string, Inode>, { path, inode, from, isFolder }: DirectoryChange): void {
   if (isFolder === true) {
-    for (const [name, file] of [...names]) {
+    for (const [name, file] of Array.from(names)) {
       if (!name.startsWith(`${from}/`)) continue;
       names.delete(name);
       names.set(path + name.slice(from!.length), file);

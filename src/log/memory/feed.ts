@@ -95,7 +95,8 @@ export class Feed {
   reset(): void {
     this.#delivered = this.#log.head;
     this.#draining = true;
-    for (const listener of [...this.#listeners]) if (this.#listeners.has(listener)) this.#call(() => listener.reset());
+    for (const listener of Array.from(this.#listeners))
+      if (this.#listeners.has(listener)) this.#call(() => listener.reset());
     this.#draining = false;
     this.drain();
   }
@@ -108,7 +109,7 @@ export class Feed {
 
   #end(): void {
     this.#iterated = undefined;
-    for (const listener of [...this.#listeners]) {
+    for (const listener of Array.from(this.#listeners)) {
       // A listener can close the store again, or remove others.
       if (this.#listeners.delete(listener)) this.#call(() => listener.end());
     }

@@ -122,7 +122,7 @@ function consumersOf(isNamed: boolean): Feature {
       }
 
       async function read(count: number): Promise<void> {
-        for (const id of [...running.keys()]) await readBatches(id, running.get(id)!, count);
+        for (const id of Array.from(running.keys())) await readBatches(id, running.get(id)!, count);
       }
 
       async function readBatches(id: string, follower: Follower, count: number): Promise<void> {

@@ -15,7 +15,7 @@ export class Timers {
   }
 
   fire(): void {
-    for (const fire of [...this.#set]) if (this.#set.delete(fire)) fire();
+    for (const fire of Array.from(this.#set)) if (this.#set.delete(fire)) fire();
   }
 
   dispose(): void {

@@ -139,7 +139,7 @@ export class LiveQueries implements Listener {
   onIndexDropped(index: TableIndex): void {
     const dropped = this.#ranges.delete(index);
     if (dropped === undefined) return;
-    for (const live of [...this.#queries]) {
+    for (const live of Array.from(this.#queries)) {
       if (!live.ranges.some(({ tree }) => tree === dropped)) continue;
       this.#unwatch(live);
       this.#run(live);
@@ -165,12 +165,12 @@ export class LiveQueries implements Listener {
     this.#ranges.clear();
     for (const live of this.#queries) live.ranges = [];
     for (const maintainer of this.#maintainers.values()) maintainer.reset();
-    for (const live of [...this.#queries]) if (this.#queries.has(live)) this.#run(live);
+    for (const live of Array.from(this.#queries)) if (this.#queries.has(live)) this.#run(live);
   }
 
   end(): void {
-    for (const live of [...this.#queries]) live.sink.complete();
-    for (const sink of [...this.#maintained]) sink.complete();
+    for (const live of Array.from(this.#queries)) live.sink.complete();
+    for (const sink of Array.from(this.#maintained)) sink.complete();
   }
 
   /** The queries that read a range which a batch changes; undefined if there are none. */

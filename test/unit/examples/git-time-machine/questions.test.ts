@@ -106,7 +106,7 @@ describe('a query of the log', () => {
 
 describe('a live query', () => {
   it('emits a new result for each new commit', async () => {
-    const growing = [...commits.slice(0, 3)];
+    const growing = commits.slice(0, 3);
     const followed = new TimeMachine(recordedSource(growing));
     const results: unknown[] = [];
     followed.store.live(summary).subscribe(({ commits: count, files }) => results.push([count, files]));

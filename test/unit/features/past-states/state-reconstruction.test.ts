@@ -56,7 +56,7 @@ describe('a state older than history.batches', () => {
     for (let n = 1; n <= 40; n++) {
       store.transact((tx) => {
         // Two rows swap their unique values in one batch.
-        for (const { line, at } of [...tx.stops.scan()]) tx.stops.update([line, at], { seat: null });
+        for (const { line, at } of Array.from(tx.stops.scan())) tx.stops.update([line, at], { seat: null });
         tx.stops.put({ ...row(n, [`a${n % 3}`, 'all']), seat: BigInt(n % 2) });
         if (n > 1) tx.stops.put({ ...row(n - 1, ['all']), seat: BigInt((n + 1) % 2) });
       });
