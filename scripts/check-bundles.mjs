@@ -21,6 +21,7 @@ const storeFrom = (entry, options = '') => `
 
 /** `kBMax` limits the gzipped size; with `above`, what the program adds to that of another entry. */
 const PROGRAMS = [
+  { entry: 'memoir/core', kBMax: 75, prints: [0, 1], source: storeFrom('memoir/core') },
   { entry: 'memoir', kBMax: 180, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'memoir/folds',

@@ -1,0 +1,21 @@
+import * as t from 'io-ts';
+import { expectTypeOf, it } from 'vitest';
+
+import { createStore, table, type CoreStore, type View, type ViewOf } from '../../src/core.js';
+import { createStore as createFullStore } from '../../src/index.js';
+
+const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+
+it('a full store can stand in for one of memoir/core, and both have the same views', () => {
+  const store = createStore({ tables });
+  const fullStore = createFullStore({ tables });
+  expectTypeOf(fullStore).toExtend<CoreStore<typeof tables>>();
+  expectTypeOf<ViewOf<typeof store>>().toEqualTypeOf<ViewOf<typeof fullStore>>();
+  expectTypeOf(store.now()).toExtend<View<typeof tables>>();
+});
+
+it('memoir/core has neither the options nor the methods of features', () => {
+  // @ts-expect-error only the full store has projections
+  createStore({ tables, projections: [] });
+  expectTypeOf(createStore({ tables })).not.toHaveProperty('undo');
+});
