@@ -24,6 +24,16 @@ const PROGRAMS = [
   { entry: 'memoir/core', kBMax: 75, prints: [0, 1], source: storeFrom('memoir/core') },
   { entry: 'memoir', kBMax: 180, prints: [0, 1], source: storeFrom('memoir') },
   {
+    entry: 'memoir/query',
+    above: 'memoir/core',
+    kBMax: 15,
+    prints: [0, 1, 't1'],
+    source: `
+      import { queryOn } from 'memoir/query';
+      ${storeFrom('memoir/core')}
+      store.live(queryOn({ tasks })('tasks', { where: { done: false } })).subscribe(([task]) => print(task.id));`,
+  },
+  {
     entry: 'memoir/folds',
     above: 'memoir',
     kBMax: 5,
