@@ -134,6 +134,8 @@ export default defineConfig({
       { find: /^memoir\/control$/, replacement: join(root, 'src/control.ts') },
       { find: /^memoir\/query$/, replacement: join(root, 'src/query.ts') },
       { find: /^memoir\/metrics$/, replacement: join(root, 'src/metrics.ts') },
+      { find: /^memoir\/server$/, replacement: join(root, 'src/server.ts') },
+      { find: /^memoir\/server\/node$/, replacement: join(root, 'src/server-node.ts') },
       { find: /^memoir\/testing$/, replacement: join(root, 'src/testing.ts') },
     ],
   },

@@ -1,8 +1,9 @@
 export { bisect, type Divergence } from './fsm/bisect.js';
-export { commandOn, type DefineCommand } from './fsm/define-command.js';
+export { commandOn, type DefineCommand, type DefineCommands } from './fsm/define-command.js';
 export type {
   Answer,
   AnswerOf,
+  CallInfo,
   Command,
   CommandOptions,
   Commands,
@@ -22,3 +23,4 @@ export type {
 export { createFsm, type FsmOptions } from './fsm/create-fsm.js';
 export type { OnInvalid } from './fsm/entry-applier.js';
 export { Rejection } from './fsm/rejection.js';
+export type { Caller, User } from './protocol/caller.js';

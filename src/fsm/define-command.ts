@@ -1,24 +1,37 @@
 import { MemoirError, outputCodec } from '../index.js';
 import type { Codec, EventSchemas, NoEvents, Schema, StandardSchema, Tables, TypeOf } from '../index.js';
-import type { Command, CommandOptions, Handler } from './types.js';
+import type { User } from '../protocol/caller.js';
+import { Rejection } from './rejection.js';
+import type { CallInfo, Command, CommandOptions, EntryInfo, Handler } from './types.js';
 
 /**
  * Defines a command from the codec of its input and a handler. The handler must be deterministic: it may depend only on
  * the tables, the input, the entry, `tx.nextId` and `tx.random`. If it throws, its writes are undone and the proposer
  * receives the error as the answer.
  */
-export interface DefineCommand<S extends Tables, E extends EventSchemas = NoEvents> {
+export interface DefineCommand<S extends Tables, E extends EventSchemas = NoEvents, Info = EntryInfo> {
   /** A Standard Schema runs when the command is encoded, and the handler gets its output. */
   <C extends StandardSchema, A>(
     schema: C,
-    handler: Handler<S, TypeOf<C>, A, E>,
+    handler: Handler<S, TypeOf<C>, A, E, Info>,
     options?: CommandOptions<TypeOf<C>, Schema>,
   ): Command<S, TypeOf<C>, A, E> & { readonly schema: C };
   <C extends Codec, A>(
     codec: C,
-    handler: Handler<S, TypeOf<C>, A, E>,
+    handler: Handler<S, TypeOf<C>, A, E, Info>,
     options?: CommandOptions<TypeOf<C>, Schema>,
   ): Command<S, TypeOf<C>, A, E>;
+}
+
+/** What `commandOn` returns. */
+export interface DefineCommands<S extends Tables, E extends EventSchemas = NoEvents> extends DefineCommand<S, E> {
+  /**
+   * Returns a function that defines commands which users call through `memoir/server`. Their handlers also get `user`,
+   * `id` and `newId`. An entry without a user is rejected with the code `UserMissing`.
+   *
+   * @typeParam U what `authenticate` returns as the user
+   */
+  forUser<U extends User = User>(): DefineCommand<S, E, CallInfo<U>>;
 }
 
 /**
@@ -53,20 +66,38 @@ export interface DefineCommand<S extends Tables, E extends EventSchemas = NoEven
 export function commandOn<S extends Tables, E extends EventSchemas = NoEvents>(
   _tables: S,
   _events?: E,
-): DefineCommand<S, E> {
+): DefineCommands<S, E> {
+  return Object.assign(
+    definer((handler) => handler),
+    { forUser: () => definer(requireUser) },
+  );
+}
+
+type AnyHandler = (tx: unknown, input: unknown, info: EntryInfo) => unknown;
+
+function definer(wrap: (handler: AnyHandler) => AnyHandler) {
   return (schema: Schema, handler: unknown, options: CommandOptions<unknown, Schema> = {}) => {
     if (typeof handler !== 'function')
       throw new MemoirError('DefinitionInvalid', `a handler must be a function, got ${typeof handler}`);
-    const codec = outputCodec(schema);
-    return { codec, ...(codec !== schema && { schema }), handler, options: withOutputCodecs(options) } as never;
+    return { ...inputOf(schema), handler: wrap(handler as AnyHandler), options: withOutputCodecs(options) } as never;
   };
 }
 
-/** Older inputs are only decoded, so their schemas never run. */
+function requireUser(handler: AnyHandler): AnyHandler {
+  return (tx, input, info) => {
+    if (!('user' in info)) throw new Rejection('UserMissing', 'the command needs a user: send it through serve');
+    return handler(tx, input, info);
+  };
+}
+
+function inputOf(schema: Schema): { readonly codec: Codec; readonly schema?: StandardSchema } {
+  const codec = outputCodec(schema);
+  return codec === schema ? { codec } : { codec, schema: schema as StandardSchema };
+}
+
+/** Older inputs in a log are only decoded. Their schemas run on those that an old client sends. */
 function withOutputCodecs({ upcasts, ...options }: CommandOptions<unknown, Schema>): CommandOptions<unknown> {
   if (upcasts === undefined) return options;
-  const steps = Object.entries(upcasts).map(
-    ([from, step]) => [from, { ...step, codec: outputCodec(step.codec) }] as const,
-  );
+  const steps = Object.entries(upcasts).map(([from, step]) => [from, { ...step, ...inputOf(step.codec) }] as const);
   return { ...options, upcasts: Object.fromEntries(steps) };
 }

@@ -8,6 +8,7 @@ import type {
   Transaction,
   WrittenOf,
 } from '../index.js';
+import type { Caller, User } from '../protocol/caller.js';
 
 /** An entry of the replicated log. */
 export interface Entry {
@@ -26,11 +27,14 @@ export interface EntryInfo {
   readonly at: number;
 }
 
+/** What the handler of a user's command is told. Outside a state machine, `index` and `term` are 0. */
+export interface CallInfo<U extends User = User> extends EntryInfo, Caller<U> {}
+
 /** The function that executes a command: it reads and writes through `tx`, and returns the answer. */
-export type Handler<S extends Tables, I, A, E extends EventSchemas = NoEvents> = (
+export type Handler<S extends Tables, I, A, E extends EventSchemas = NoEvents, Info = EntryInfo> = (
   tx: Transaction<S, E>,
   input: I,
-  entry: EntryInfo,
+  entry: Info,
 ) => A extends PromiseLike<unknown> ? never : A;
 
 /** A command as defined with `commandOn`. */
@@ -56,6 +60,8 @@ export interface CommandOptions<I, C = Codec> {
 export interface Upcast<I, C = Codec> {
   /** The codec of the older version. */
   readonly codec: C;
+  /** Set by `commandOn` if `codec` was a Standard Schema. */
+  readonly schema?: StandardSchema;
   readonly to: (input: never) => I | Readonly<Record<string, unknown>>;
 }
 

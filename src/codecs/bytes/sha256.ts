@@ -1,0 +1,51 @@
+// SHA-256 as in FIPS 180-4, section 6.2. Transactions are synchronous, so they cannot use Web Crypto.
+
+/** The first 32 bits of the fractional parts of the square or cube roots of the first primes. */
+function rootFractions(count: number, root: (prime: number) => number): Int32Array {
+  const primes: number[] = [];
+  for (let n = 2; primes.length < count; n++) if (primes.every((prime) => n % prime !== 0)) primes.push(n);
+  return Int32Array.from(primes, (prime) => (root(prime) % 1) * 2 ** 32);
+}
+
+let constants: { readonly initial: Int32Array; readonly rounds: Int32Array } | undefined;
+
+const rotate = (word: number, bits: number): number => (word >>> bits) | (word << (32 - bits));
+
+export function sha256(message: Uint8Array): Uint8Array {
+  constants ??= { initial: rootFractions(8, Math.sqrt), rounds: rootFractions(64, Math.cbrt) };
+  const padded = new Uint8Array(Math.ceil((message.length + 9) / 64) * 64);
+  const view = new DataView(padded.buffer);
+  padded.set(message);
+  padded[message.length] = 0x80;
+  view.setBigUint64(padded.length - 8, BigInt(message.length * 8));
+  const hash = constants.initial.slice();
+  for (let at = 0; at < padded.length; at += 64) compress(hash, schedule(view, at), constants.rounds);
+  hash.forEach((word, i) => view.setInt32(i * 4, word));
+  return padded.subarray(0, 32);
+}
+
+function schedule(message: DataView, at: number): Int32Array {
+  const words = new Int32Array(64);
+  for (let i = 0; i < 16; i++) words[i] = message.getInt32(at + i * 4);
+  for (let i = 16; i < 64; i++) {
+    const [x, y] = [words[i - 15]!, words[i - 2]!];
+    const sigma0 = rotate(x, 7) ^ rotate(x, 18) ^ (x >>> 3);
+    const sigma1 = rotate(y, 17) ^ rotate(y, 19) ^ (y >>> 10);
+    words[i] = words[i - 16]! + sigma0 + words[i - 7]! + sigma1;
+  }
+  return words;
+}
+
+function compress(hash: Int32Array, words: Int32Array, rounds: Int32Array): void {
+  const state = hash.slice();
+  for (let i = 0; i < 64; i++) {
+    const [a, b, c, e] = [state[0]!, state[1]!, state[2]!, state[4]!];
+    const choice = (e & state[5]!) ^ (~e & state[6]!);
+    const t1 = state[7]! + (rotate(e, 6) ^ rotate(e, 11) ^ rotate(e, 25)) + choice + rounds[i]! + words[i]!;
+    const t2 = (rotate(a, 2) ^ rotate(a, 13) ^ rotate(a, 22)) + ((a & b) ^ (a & c) ^ (b & c));
+    for (let j = 7; j > 0; j--) state[j] = state[j - 1]!;
+    state[4] = state[4]! + t1;
+    state[0] = t1 + t2;
+  }
+  for (let i = 0; i < 8; i++) hash[i] = hash[i]! + state[i]!;
+}

@@ -1,0 +1,124 @@
+import { MemoirError } from '../index.js';
+import type { Transaction } from '../index.js';
+import { sequenceId, type User } from '../protocol/caller.js';
+import type { Refusal } from '../protocol/commands.js';
+import { Rejection, rejectionReason } from './rejection.js';
+import { COMMAND_IDS, OUTCOMES, SESSIONS, type SessionTables, type StoredOutcome } from './session-tables.js';
+
+interface AnyCall {
+  readonly user: User;
+  /** How long the outcome is remembered. */
+  readonly retentionMs: number;
+  /** The outcome to record instead of running the handler. */
+  readonly refusal?: Refusal | undefined;
+}
+
+/** A command in the queue of a client. */
+export interface SequenceCall extends AnyCall {
+  readonly client: string;
+  readonly sequence: number;
+  readonly confirmed: number;
+}
+
+/** A command with an id. */
+export interface IdCall extends AnyCall {
+  readonly id: string;
+  readonly digest: number;
+  /** The id of a command that must have its outcome first. */
+  readonly after?: string | undefined;
+}
+
+export type Call = SequenceCall | IdCall;
+
+/** `new`: the outcome was recorded now. `repeated`: it was recorded before. `early`: an earlier command is missing. */
+export interface CallResult extends StoredOutcome {
+  readonly kind: 'new' | 'repeated' | 'early';
+}
+
+type Tx = Transaction<SessionTables>;
+
+const EARLY: CallResult = { kind: 'early' };
+
+const ID_REUSED: Refusal = {
+  code: 'Conflict',
+  reason: 'IdReused',
+  message: 'the id was used for another command or input: use a new id for each command',
+  path: 'id',
+};
+
+/** The end of a session is rounded up to this part of its retention, so that its index entry seldom moves. */
+const EXPIRY_STEPS = 32;
+
+/** The most confirmed outcomes that one command deletes. The next ones delete the rest. */
+const FORGET_MAX = 1024;
+
+export function idOfCall(call: Call): string {
+  return 'client' in call ? sequenceId(call.client, call.sequence) : call.id;
+}
+
+/**
+ * Runs a command unless it has run before or is not next in turn, and records its outcome in the same transaction. If
+ * that transaction fails, the caller repeats the call with a `refusal`, so that the failure is remembered, too.
+ */
+export function runOnce(tx: object, call: Call, run: () => unknown): CallResult {
+  return 'client' in call ? runInSequence(tx as Tx, call, run) : runById(tx as Tx, call, run);
+}
+
+function runInSequence(tx: Tx, call: SequenceCall, run: () => unknown): CallResult {
+  const { client, sequence, retentionMs } = call;
+  const user = String(call.user.id);
+  const session = tx[SESSIONS].get([user, client]);
+  const confirmed = Math.max(call.confirmed, session?.confirmed ?? 0);
+  if (sequence <= confirmed) return { kind: 'repeated', refusal: expiredRefusal('its outcome was confirmed') };
+  // The client is ahead of its session if that has expired, or if the store was restored to an earlier state.
+  const last = Math.max(confirmed, session?.sequence ?? 0);
+  if (sequence <= last) return repeated(tx[OUTCOMES].get([user, client, sequence]));
+  if (sequence > last + 1) return EARLY;
+
+  const result = outcomeOf(call, run);
+  const step = Math.ceil(retentionMs / EXPIRY_STEPS);
+  const expires = Math.max(Math.ceil((tx.at + retentionMs) / step) * step, session?.expires ?? 0);
+  tx[SESSIONS].put({ user, client, sequence, confirmed, expires });
+  if (session !== undefined && confirmed > session.confirmed)
+    tx[OUTCOMES].deleteRange({ gte: [user, client], lte: [user, client, confirmed], limit: FORGET_MAX });
+  const { value, refusal } = result;
+  if (value !== undefined || refusal !== undefined) tx[OUTCOMES].insert({ user, client, sequence, value, refusal });
+  return result;
+}
+
+function runById(tx: Tx, call: IdCall, run: () => unknown): CallResult {
+  const { id, digest, after } = call;
+  const user = String(call.user.id);
+  const ids = tx[COMMAND_IDS];
+  const first = ids.get([user, id]);
+  if (first !== undefined) return repeated(first.digest === digest ? first : { refusal: ID_REUSED });
+  if (after !== undefined && !ids.has([user, after])) return EARLY;
+
+  const result = outcomeOf(call, run);
+  ids.insert({ user, id, digest, expires: tx.at + call.retentionMs, value: result.value, refusal: result.refusal });
+  return result;
+}
+
+function outcomeOf({ refusal }: Call, run: () => unknown): CallResult {
+  if (refusal !== undefined) return { kind: 'new', value: undefined, refusal };
+  const value = run();
+  if (!(value instanceof Promise)) return { kind: 'new', value, refusal };
+  // The rest of the handler fails, because its transaction has ended by then.
+  value.catch(() => undefined);
+  throw new MemoirError('AsyncBody', 'the handler of a command must be synchronous, but returned a promise');
+}
+
+function repeated(outcome: StoredOutcome | undefined): CallResult {
+  return { kind: 'repeated', value: outcome?.value, refusal: outcome?.refusal };
+}
+
+export function expiredRefusal(cause: string): Refusal {
+  const message = `the command was not run now, and the server no longer knows whether it has run before: ${cause}`;
+  return { code: 'OutcomeUnknown', reason: 'CommandExpired', message };
+}
+
+/** What a caller may learn of an error. Its message and fields may name rows that are hidden from the caller. */
+export function refusalOf(error: unknown): Refusal {
+  const { code, data } = rejectionReason(error);
+  return error instanceof Rejection && data !== undefined ? { code, data } : { code };
+}

@@ -1,0 +1,88 @@
+import * as t from 'io-ts';
+
+import { table } from '../index.js';
+import type { Table, View } from '../index.js';
+import type { User } from '../protocol/caller.js';
+import type { Refusal } from '../protocol/commands.js';
+
+/** A row for each queue of commands. */
+export const SESSIONS = 'memoir.sessions';
+/** The unconfirmed outcomes of queues. A command that was accepted without a value needs no row. */
+export const OUTCOMES = 'memoir.outcomes';
+/** The outcomes of commands with an id. */
+export const COMMAND_IDS = 'memoir.commandIds';
+
+/** The value of an accepted command, or the refusal of a rejected one. */
+export interface StoredOutcome {
+  readonly value?: unknown;
+  readonly refusal?: Refusal | undefined;
+}
+
+export interface SessionRow {
+  readonly user: string;
+  readonly client: string;
+  /** The newest command that has an outcome. */
+  readonly sequence: number;
+  /** The outcomes up to this one are forgotten. */
+  readonly confirmed: number;
+  readonly expires: number;
+}
+
+export interface OutcomeRow extends StoredOutcome {
+  readonly user: string;
+  readonly client: string;
+  readonly sequence: number;
+}
+
+export interface CommandIdRow extends StoredOutcome {
+  readonly user: string;
+  readonly id: string;
+  /** Of the command's name and input. */
+  readonly digest: number;
+  readonly expires: number;
+}
+
+/** The tables in which a store remembers which commands have run. Only the server writes them. */
+export type SessionTables = {
+  readonly 'memoir.sessions': Table<SessionRow, readonly [user: string, client: string]>;
+  readonly 'memoir.outcomes': Table<OutcomeRow, readonly [user: string, client: string, sequence: number]>;
+  readonly 'memoir.commandIds': Table<CommandIdRow, readonly [user: string, id: string]>;
+};
+
+/**
+ * Defines the tables that a store or a state machine needs to run commands from the network exactly once. They are
+ * state like any other: logs, snapshots and replicas have them.
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { sessionTables } from 'memoir/server';
+ *
+ * const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+ * const store = createStore({ tables: { ...tables, ...sessionTables() } });
+ * console.log(store.now()['memoir.sessions'].size); // 0
+ * ```
+ */
+export function sessionTables(): SessionTables {
+  const outcome = { value: t.unknown, refusal: t.union([t.UnknownRecord, t.undefined]) };
+  const queue = { user: t.string, client: t.string, sequence: t.number };
+  const sessions = table(t.strict({ ...queue, confirmed: t.number, expires: t.number }), {
+    primaryKey: ['user', 'client'],
+    expires: 'expires',
+  });
+  const outcomes = table(t.strict({ ...queue, ...outcome }), {
+    primaryKey: ['user', 'client', 'sequence'],
+    references: { session: { fields: ['user', 'client'], to: () => sessions, onDelete: 'cascade' } },
+  });
+  const ids = table(t.strict({ user: t.string, id: t.string, digest: t.number, expires: t.number, ...outcome }), {
+    primaryKey: ['user', 'id'],
+    expires: 'expires',
+  });
+  return { [SESSIONS]: sessions, [OUTCOMES]: outcomes, [COMMAND_IDS]: ids } as unknown as SessionTables;
+}
+
+/** The newest command of a client that a state includes, whether accepted or rejected; 0 if it knows of none. */
+export function appliedSequence(view: object, user: User, client: string): number {
+  return (view as Partial<View<SessionTables>>)[SESSIONS]?.get([String(user.id), client])?.sequence ?? 0;
+}

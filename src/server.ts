@@ -1,0 +1,8 @@
+export { sessionTables, type SessionTables } from './fsm/session-tables.js';
+export type { CommandOutcome, CommandsRequest, CommandsResponse, Refusal, WireCommand } from './protocol/commands.js';
+export type { Problem, ProblemReason } from './protocol/problem.js';
+export type { RequestHead } from './server/http/exchange.js';
+export type { ServerLimits } from './server/limits.js';
+export type { Authenticate, Login } from './server/login.js';
+export type { CommandRetention, ServeOptions } from './server/options.js';
+export { serve, type ServerHandler } from './server/serve.js';

@@ -1,0 +1,59 @@
+import type { AnyCommand } from '../../fsm/entry-applier.js';
+import { SESSIONS } from '../../fsm/session-tables.js';
+import type { CommandOutcome, CommandsResponse } from '../../protocol/commands.js';
+import { jsonReply, type Reply } from '../http/exchange.js';
+import { ProblemError } from '../http/problems.js';
+import { invalidOption, withDefaults } from '../limits.js';
+import type { AnyServeOptions, CommandRetention } from '../options.js';
+import type { RequestContext } from '../request-context.js';
+import type { Route, ServerParts } from '../route.js';
+import { createJobs, type JobSettings } from './create-jobs.js';
+import type { Execute } from './executor.js';
+import { readRequest, type CheckedRequest } from './read-request.js';
+import { runJobs } from './run-jobs.js';
+import { ServedCommand } from './served-command.js';
+import { StoreExecutor, type WritableStore } from './store-executor.js';
+
+const DAY_MS = 86_400_000;
+const RETENTION: CommandRetention = { sessionMs: 30 * DAY_MS, idMs: DAY_MS };
+
+/** `POST commands`. @throws `DefinitionInvalid` */
+export function commandsRoute(served: object, parts: ServerParts, options: AnyServeOptions): Route {
+  const { store, limits, users, onError } = parts;
+  if (!store.read((view) => SESSIONS in view))
+    throw invalidOption(
+      'commands',
+      'need tables for their outcomes: add ...sessionTables() to the tables of the store',
+    );
+  const definitions = Object.entries(options.commands as Readonly<Record<string, AnyCommand>>);
+  const settings: JobSettings = {
+    commands: new Map(definitions.map(([name, definition]) => [name, new ServedCommand(name, definition)])),
+    retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
+    onError,
+  };
+  const executor = new StoreExecutor(served as WritableStore, onError);
+  const execute: Execute = (job) => executor.execute(job);
+
+  async function handle(context: RequestContext): Promise<Reply> {
+    const request = readRequest(await context.json(), limits);
+    checkUser(request, context);
+    users.charge(String(context.user.id), 'commandsPerSecond', request.commands.length);
+    const outcomes = await runJobs(createJobs(request, context.user, settings), execute);
+    return request.isSingle ? singleReply(outcomes[0]!) : jsonReply({ outcomes } satisfies CommandsResponse);
+  }
+
+  return { method: 'POST', path: 'commands', handle, describe: () => ({}) };
+}
+
+/** A cookie can change while commands wait, because somebody else logs in. */
+function checkUser({ user }: CheckedRequest, context: RequestContext): void {
+  if (user === undefined || String(user) === String(context.user.id)) return;
+  const detail = 'the commands are those of another user than the one who is logged in';
+  throw new ProblemError(409, { code: 'Conflict', reason: 'UserChanged', detail, path: 'user' });
+}
+
+function singleReply(outcome: CommandOutcome): Reply {
+  if (outcome.status === 'accepted') return jsonReply(outcome);
+  const { status: _status, message, ...details } = outcome;
+  throw new ProblemError(422, message === undefined ? details : { ...details, detail: message });
+}

@@ -1,0 +1,22 @@
+import type { Call, CallResult } from '../../fsm/run-once.js';
+import type { Position } from '../../index.js';
+import type { ServedCommand } from './served-command.js';
+
+/** A command that is ready to run. */
+export interface Job {
+  readonly command: ServedCommand;
+  /** Checked, and of the current version; undefined if the call has a refusal. */
+  readonly input: unknown;
+  readonly call: Call;
+}
+
+export interface Executed {
+  readonly result: CallResult;
+  readonly position: Position;
+}
+
+/**
+ * Runs a job with `runOnce`, and resolves when its outcome is stored. Jobs are started without waiting for the earlier
+ * ones, so that they share a write to the disk or the network. One that overtakes another is `early`.
+ */
+export type Execute = (job: Job) => Promise<Executed>;

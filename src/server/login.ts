@@ -1,0 +1,54 @@
+import { clock } from '../fsm/clock.js';
+import { MemoirError } from '../index.js';
+import type { User } from '../protocol/caller.js';
+import type { RequestHead } from './http/exchange.js';
+import { ProblemError } from './http/problems.js';
+
+/** Who has sent a request. */
+export interface Login<U extends User = User> {
+  readonly user: U;
+  /** When the login ends, as a Date or in milliseconds since 1970. Its streams end then. Default: never. */
+  readonly expires?: Date | number | undefined;
+}
+
+/**
+ * Finds the user of a request, for example by its cookie or bearer token; undefined or null if there is none.
+ *
+ * @param source the second argument of the handler; with `nodeHandler`, the request of Node or Express
+ */
+export type Authenticate<U extends User = User> = (
+  request: RequestHead,
+  source: unknown,
+) => Login<U> | undefined | null | PromiseLike<Login<U> | undefined | null>;
+
+export interface CheckedLogin {
+  readonly user: User;
+  /** `Infinity` if it never expires. */
+  readonly expires: number;
+}
+
+/** RFC 9110 requires a challenge with 401. Browsers show no dialog for this one. */
+const CHALLENGE = { 'www-authenticate': 'Bearer' };
+
+export function checkLogin(login: Login | undefined | null): CheckedLogin {
+  if (login === undefined || login === null) {
+    const details = { code: 'TokenInvalid', reason: 'Unauthenticated', detail: 'log in first' } as const;
+    throw new ProblemError(401, details, CHALLENGE);
+  }
+  const id: unknown = (login as Partial<Login>).user?.id;
+  if (typeof id === 'string' ? id === '' || !id.isWellFormed() : !Number.isFinite(id))
+    throw invalidLogin('{ user } with a string or a number as user.id, or undefined');
+  const expires = Number(login.expires ?? Infinity);
+  if (Number.isNaN(expires)) throw invalidLogin('a Date or milliseconds since 1970 as expires');
+  if (expires <= clock.now()) throw loginExpired();
+  return { user: login.user, expires };
+}
+
+export function loginExpired(): ProblemError {
+  const detail = 'the login has expired: log in again';
+  return new ProblemError(401, { code: 'TokenInvalid', reason: 'LoginExpired', detail }, CHALLENGE);
+}
+
+function invalidLogin(expected: string): MemoirError {
+  return new MemoirError('DefinitionInvalid', `authenticate must return ${expected}`, { path: 'authenticate' });
+}

@@ -1,0 +1,62 @@
+import { clock } from '../fsm/clock.js';
+import type { User } from '../protocol/caller.js';
+import type { Incoming } from './http/exchange.js';
+import { readJson } from './http/json-body.js';
+import type { ServerLimits } from './limits.js';
+import { loginExpired, type CheckedLogin } from './login.js';
+
+/** An authenticated request, as a route gets it. */
+export class RequestContext {
+  readonly user: User;
+  /** When the login ends, in milliseconds since 1970; `Infinity` if it never does. */
+  readonly expires: number;
+  /** Created on first use: most requests are answered without it. */
+  #controller: AbortController | undefined;
+  #cancelTimer: (() => void) | undefined;
+
+  /** @param params the values for the placeholders in the route's path */
+  constructor(
+    readonly incoming: Incoming,
+    readonly params: Readonly<Record<string, string>>,
+    readonly limits: ServerLimits,
+    login: CheckedLogin,
+  ) {
+    this.user = login.user;
+    this.expires = login.expires;
+  }
+
+  /** The parameters in the URL. */
+  get query(): URLSearchParams {
+    const { target } = this.incoming;
+    return new URLSearchParams(target.includes('?') ? target.slice(target.indexOf('?')) : '');
+  }
+
+  /** The body, as `JSON.parse` returns it: pass the parts that are values to `fromWire`. */
+  json(): Promise<unknown> {
+    return readJson(this.incoming, this.limits);
+  }
+
+  /**
+   * Aborts when the answer is over: it is complete, the client has gone, the login has expired, or the server closes.
+   * In the last two cases, the reason is a `ProblemError`.
+   */
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController();
+      this.#cancelTimer = clock.after(this.expires - clock.now(), () => this.abort(loginExpired()));
+      this.incoming.onDisconnect(() => this.abort());
+    }
+    return this.#controller.signal;
+  }
+
+  /** Ends the answer, and tells the client the reason if there is one. */
+  abort(reason?: unknown): void {
+    (this.#controller ??= new AbortController()).abort(reason);
+    this.#cancelTimer?.();
+  }
+
+  /** Call when the answer is complete. */
+  end(): void {
+    if (this.#controller !== undefined) this.abort();
+  }
+}

@@ -1,0 +1,29 @@
+import type { EventSchemas, ReadableStore, Tables } from '../index.js';
+import type { Reply } from './http/exchange.js';
+import type { ServerLimits } from './limits.js';
+import type { RequestContext } from './request-context.js';
+import type { UserLimits } from './user-limits.js';
+
+export type JsonObject = Readonly<Record<string, unknown>>;
+
+export interface Route {
+  readonly method: 'GET' | 'POST';
+  /** Relative to the handler, with placeholders as in OpenAPI: `tables/{table}/history`. */
+  readonly path: string;
+  /** It may throw: a `ProblemError` is the answer, and of any other error the caller gets only the code. */
+  handle(context: RequestContext): Reply | Promise<Reply>;
+  /** Its Operation Object for OpenAPI, without the answer for errors. It adds the schemas that it refers to. */
+  describe(schemas: Record<string, JsonObject>): JsonObject;
+}
+
+/** What the routes of one handler share. */
+export interface ServerParts {
+  /** Of a state machine, its `store`. */
+  readonly store: ReadableStore<Tables, EventSchemas>;
+  readonly limits: ServerLimits;
+  readonly users: UserLimits;
+  /** Reports an error to the operator. It never throws. */
+  readonly onError: (error: unknown) => void;
+  /** Aborts when the handler is closed. */
+  readonly closed: AbortSignal;
+}

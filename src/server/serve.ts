@@ -1,0 +1,96 @@
+import type { EventSchemas, NoEvents, ReadableStore, Tables } from '../index.js';
+import type { User } from '../protocol/caller.js';
+import { host } from './host.js';
+import { RESPOND, type Respond } from './http/exchange.js';
+import { respondToFetch } from './http/fetch-transport.js';
+import { Origins } from './http/origins.js';
+import { invalidOption, resolveLimits } from './limits.js';
+import { OPTION_NAMES, type AnyServeOptions, type ServeOptions } from './options.js';
+import { Responder } from './responder.js';
+import type { ServerParts } from './route.js';
+import { Router } from './router.js';
+import { createRoutes } from './routes.js';
+import { UserLimits } from './user-limits.js';
+
+/** Answers HTTP requests for a store. */
+export interface ServerHandler {
+  /** Never rejects. @param source anything of the host that `authenticate` needs */
+  (request: Request, source?: unknown): Promise<Response>;
+  /** Ends all streams, and answers later requests with 503. The store stays open. */
+  close(): void;
+}
+
+/**
+ * Makes a store available over HTTP. The handler fits every host that has `Request` and `Response`; for node:http and
+ * Express, pass it to `nodeHandler` of `memoir/server/node`.
+ *
+ * @param served any store, a replica, or a state machine
+ * @throws `DefinitionInvalid`
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { commandOn } from 'memoir/fsm';
+ * import { serve, sessionTables } from 'memoir/server';
+ *
+ * const tables = { notes: table(t.strict({ id: t.string, by: t.string }), { primaryKey: 'id' }) };
+ * const command = commandOn(tables).forUser<{ id: string }>();
+ * const add = command(t.string, (tx, id, { user }) => void tx.notes.insert({ id, by: user.id }));
+ * const store = createStore({ tables: { ...tables, ...sessionTables() } });
+ * const handler = serve(store, { commands: { add }, authenticate: () => ({ user: { id: 'ada' } }) });
+ *
+ * const body = JSON.stringify({ id: 'first', name: 'add', input: 'n1' });
+ * const headers = { 'content-type': 'application/json' };
+ * const response = await handler(new Request('http://localhost/commands', { method: 'POST', headers, body }));
+ * console.log(response.status, store.now().notes.get('n1')); // 200 { id: 'n1', by: 'ada' }
+ * ```
+ */
+export function serve<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User>(
+  served: ReadableStore<S, E> | { readonly store: ReadableStore<S, E> },
+  options: ServeOptions<NoInfer<S>, NoInfer<E>, U>,
+): ServerHandler {
+  const given = checkOptions(options);
+  const { authenticate, onError = host.logError } = given;
+  const closing = new AbortController();
+  const limits = resolveLimits(given.limits);
+  const parts: ServerParts = {
+    store: storeOf(served),
+    limits,
+    users: new UserLimits(limits),
+    onError: (error) => void reportError(onError, error),
+    closed: closing.signal,
+  };
+  const router = new Router(createRoutes(served, parts, given), given.prefix);
+  const responder = new Responder({ ...parts, router, origins: new Origins(given.origins), authenticate });
+  const respond: Respond = (incoming) => responder.respond(incoming);
+  return Object.assign((request: Request, source?: unknown) => respondToFetch(respond, request, source), {
+    close: () => closing.abort(),
+    [RESPOND]: { respond, hasRoute: (target: string) => router.match(target) !== undefined },
+  });
+}
+
+async function reportError(onError: (error: unknown) => unknown, error: unknown): Promise<void> {
+  try {
+    await onError(error);
+  } catch {
+    // An error of `onError` itself can be reported nowhere.
+  }
+}
+
+function checkOptions(options: unknown): AnyServeOptions {
+  const given = (options ?? {}) as Partial<AnyServeOptions>;
+  if (typeof given.authenticate !== 'function')
+    throw invalidOption('authenticate', 'must be a function that finds the user of a request');
+  const unknown = Object.keys(given).find((name) => !OPTION_NAMES.includes(name));
+  if (unknown !== undefined) throw invalidOption(unknown, `is not an option of serve: use ${OPTION_NAMES.join(', ')}`);
+  return given as AnyServeOptions;
+}
+
+function storeOf(served: unknown): ServerParts['store'] {
+  const isStore = (value: unknown): value is ServerParts['store'] =>
+    typeof (value as Partial<ServerParts['store']> | undefined)?.asOf === 'function';
+  const store = isStore(served) ? served : (served as { readonly store?: unknown } | undefined)?.store;
+  if (isStore(store)) return store;
+  throw invalidOption('store', 'must be a store, a replica or a state machine: await openStore before you call serve');
+}
