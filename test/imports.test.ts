@@ -1,14 +1,14 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, posix } from 'node:path';
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { root } from './support/repository.js';
+import { filesIn, root } from './support/repository.js';
 
-/** The folders of the core. Each may import only from those before it. */
-const CORE = ['platform', 'codecs', 'log', 'projections', 'txn', 'store'];
+/** The layers below the entry `memoir`. Each may import only from those before it. */
+const LAYERS = ['platform', 'codecs', 'log', 'projections', 'txn', 'store', 'features', 'full-store'];
 const OUTER = ['control', 'fp', 'fsm', 'inspector', 'metrics', 'testing'];
 
 /** The problems that oxlint finds in files with the rules of this repository: `path: rule`. */
@@ -30,19 +30,17 @@ function lint(files: Readonly<Record<string, string>>): string[] {
 
 it('every folder of src belongs to a layer', () => {
   const folders = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  expect([...CORE, 'features', 'full-store', 'query', ...OUTER]).toEqual(
-    expect.arrayContaining(folders.map(({ name }) => name)),
-  );
+  expect([...LAYERS, 'query', ...OUTER]).toEqual(expect.arrayContaining(folders.map(({ name }) => name)));
 });
 
 it('a folder may import only from lower layers, and outer ones only from the public entry', () => {
   const files: Record<string, string> = {};
   const forbidden: string[] = [];
-  for (const [level, from] of [...CORE, ...OUTER].entries())
-    for (const [other, to] of CORE.entries()) {
+  for (const [level, from] of [...LAYERS, ...OUTER].entries())
+    for (const [other, to] of LAYERS.entries()) {
       const path = `src/${from}/imports-${to}.ts`;
       files[path] = `export type { A } from '../${to}/a.js';\n`;
-      if (other > level || level >= CORE.length) forbidden.push(`${path}: no-restricted-imports`);
+      if (other > level || level >= LAYERS.length) forbidden.push(`${path}: no-restricted-imports`);
     }
   expect(lint(files)).toEqual(forbidden.toSorted());
 });
@@ -75,4 +73,18 @@ it('the core may have no import cycles, and use no packages or globals of a plat
     'src/log/disk.ts: no-nodejs-modules',
     'src/log/timer.ts: no-restricted-globals',
   ]);
+});
+
+it('a feature imports only those that the architecture page lists before it', () => {
+  const page = readFileSync(join(root, 'docs/architecture.md'), 'utf8');
+  const order = [...page.matchAll(/^\| `features\/([\w-]+)`/gm)].map((row) => row[1]!);
+  expect(order.toSorted()).toEqual(readdirSync(join(root, 'src/features')).toSorted());
+  const rankOf = (path: string) => order.indexOf(/^src\/features\/([\w-]+)/.exec(path)?.[1] ?? '');
+  const forbidden = filesIn('src/features').flatMap(({ path, text }) =>
+    [...text.matchAll(/ from '(\.[^']+)'/g)]
+      .map((found) => posix.join(posix.dirname(path), found[1]!))
+      .filter((target) => rankOf(target) > rankOf(path))
+      .map((target) => `${path} imports ${target}`),
+  );
+  expect(forbidden).toEqual([]);
 });

@@ -1,9 +1,9 @@
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { NamedConsumers } from '../features/consumers/named-consumers.js';
+import { startEffects } from '../features/effects/start-effects.js';
 import { prepareForWrites } from '../store/store-parts.js';
 import { LoggedStore, type LoggedStoreParts } from './logged-store.js';
-import { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import type { FullParts } from './full-parts.js';
 import { followStore } from './projected/follow-store.js';
 import type { OlderBatches } from '../features/projections/refolded-batches.js';
@@ -11,7 +11,6 @@ import { StoreReader } from './store-reader.js';
 import type { DurableStore, Store, SyncStore } from './types/writable-store.js';
 import { WritableStore } from './writable-store.js';
 import type { DurableWriter } from './writers/durable-writer.js';
-import type { StoreWriter } from '../store/store-writer.js';
 import { SyncWriter } from './writers/sync-writer.js';
 import type { MemoryWriter } from './writers/memory-writer.js';
 
@@ -40,17 +39,6 @@ export function durableStore(
   return writer instanceof SyncWriter
     ? new LoggedStore<Tables, Events, false>({ ...all, isSync: true })
     : new LoggedStore<Tables, Events, true>(all);
-}
-
-/** @param isActive false if another process runs the effects for now */
-export function startEffects(
-  parts: FullParts,
-  writer: Pick<StoreWriter, 'commit'>,
-  isActive = true,
-): OutboxProcessor | undefined {
-  const processor = parts.outbox && new OutboxProcessor(parts, parts.outbox, writer);
-  processor?.setActive(isActive);
-  return processor;
 }
 
 /** Makes a store that only reads from these parts. Its batches come from elsewhere. */

@@ -6,8 +6,8 @@ import type { Pacer } from '../platform/pacer.js';
 import type { Steps } from '../platform/steps.js';
 import { historyOf, type AnyRowChange } from '../projections/history/row-history.js';
 import { diff } from '../projections/tables/diff.js';
-import type { AnyStepsRange } from '../features/past-states/steps.js';
 import type { StoreParts } from './store-parts.js';
+import type { HistoryRange } from './store-types.js';
 
 /** Implements `diff` and `diffAsync`. */
 export function* readDiff(
@@ -26,7 +26,7 @@ export function* readDiff(
 export function* readRowHistory(
   parts: StoreParts,
   row: { readonly table: string; readonly key: unknown },
-  { from, to }: AnyStepsRange,
+  { from, to }: HistoryRange,
   pacer: Pacer,
 ): Steps<readonly AnyRowChange[]> {
   const { engine, retained } = parts;

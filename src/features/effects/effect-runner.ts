@@ -5,7 +5,7 @@ import { platform } from '../../platform/platform.js';
 import { refusePromise } from '../../platform/promises.js';
 import type { AnyEvent } from '../../log/batch.js';
 import type { EffectDefinition } from './effect.js';
-import { storedEvent } from './stored-event.js';
+import { storedEvent } from '../events/stored-event.js';
 import type { Erasures, ErasuresSince } from '../../log/erasures.js';
 import { seededRandom } from '../../txn/seeded-random.js';
 import type { DeliveryQueue, QueuedDelivery } from './delivery-queue.js';

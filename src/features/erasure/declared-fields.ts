@@ -6,7 +6,7 @@ import { equalPlain } from '../../codecs/values/equality.js';
 import { getOwn } from '../../codecs/values/plain-data.js';
 import type { AnyEvent, Meta } from '../../log/batch.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
-import { presentData } from '../effects/stored-event.js';
+import { presentData } from '../events/stored-event.js';
 import type { FieldValue, RowPatch } from './erasure-plan.js';
 import { ERASED_TEXT } from './old-texts.js';
 import { withFields, type RowPatches } from './row-patches.js';

@@ -1,7 +1,7 @@
 import { show } from '../../platform/errors.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { sizeOf } from '../../codecs/values/plain-data.js';
-import { storedEvent } from '../effects/stored-event.js';
+import { storedEvent } from '../events/stored-event.js';
 import type { EventParts } from '../events/events-feature.js';
 import { rowsOf, streamRow, type EventRow } from '../events/stream-state/stream-tables.js';
 import { addOlderEvents, type OlderEvents } from '../events/stream-state/stream-writes.js';

@@ -27,14 +27,14 @@ import { createLog } from '../create-log.js';
 import { createFullParts, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import type { ProjectOptions } from '../types/readable-store.js';
+import { ProjectionFollower } from './projected-store.js';
 import {
-  ProjectionFollower,
   projectionMetadata,
   type FollowPlan,
   type Hold,
   type ProjectedStart,
   type StartState,
-} from './projected-store.js';
+} from './projection-start.js';
 
 /**
  * Starts a projection that follows a store at its own pace, with tables and history of its own.

@@ -1,22 +1,18 @@
 import type { NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import type { MetadataStart } from '../../features/encoding/stored-metadata.js';
 import type { Abort } from '../../platform/abort.js';
 import { checkOptions, type MemoirError } from '../../platform/errors.js';
-import type { StateHash } from '../../codecs/values/state-hash.js';
 import { createBatch, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
 import { hashRows } from '../../features/state-hashes/rows-hash.js';
 import { copyRows } from '../../features/snapshots/snapshot-loader.js';
-import { UnknownTables } from '../../features/encoding/unknown-tables.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { checkReplacement } from '../../features/projections/definition/projection-dependencies.js';
 import type { ProjectionDefinition } from '../../features/projections/definition/projection.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
-import { DependencyRecord, type DependencySources } from '../../features/projections/build/dependency-record.js';
 import { checkStructures } from '../check-store.js';
 import { FollowerErasures, type Correction } from '../../features/erasure/follower-erasure.js';
 import type { FullParts } from '../full-parts.js';
@@ -25,59 +21,20 @@ import { refoldedBatches, type OlderBatches } from '../../features/projections/r
 import { StoreReader } from '../store-reader.js';
 import type { ProjectedStore, ProjectOptions } from '../types/readable-store.js';
 import { checkProjection } from '../../features/projections/check-projection.js';
+import {
+  projectionMetadata,
+  type Hold,
+  type ProjectedStart,
+  type ProjectionState,
+  type StartState,
+} from './projection-start.js';
 import { Restart } from './restart.js';
 import type { Parked } from '../../features/projections/build/parked-batches.js';
-import { retry, foldError, type RetryPolicy } from '../../features/projections/build/fold-retry.js';
+import { retry, foldError } from '../../features/projections/build/fold-retry.js';
 import { withParked } from '../../features/projections/build/parked-batches.js';
 import { StandaloneProjection } from '../../features/projections/build/standalone-projection.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
-import { parkedSequences, versionSequence } from '../../txn/metadata/reserved-sequences.js';
-import type { Committer } from '../../txn/commit/committer.js';
-
-/** The checked options of a projection that follows a store. */
-export interface FollowPlan extends RetryPolicy {
-  /** Batches folded per turn of the event loop. */
-  readonly batches: number;
-  /** True to keep the batches in the source that are yet to be folded, even beyond its retention. */
-  readonly hold: boolean;
-}
-
-export interface ProjectedStart {
-  /** The store that is followed. */
-  readonly source: FullParts;
-  /** Reads the batches that the source no longer has in memory. */
-  readonly older: OlderBatches | undefined;
-  /** The parts of the store that has the projection's tables. */
-  readonly parts: FullParts;
-  readonly committer: Committer;
-  readonly start: StartState;
-  readonly plan: FollowPlan;
-  /** Builds a new state from the source. When the signal aborts, it stops holding batches there. */
-  readonly build: (definition: ProjectionDefinition, signal?: AbortSignal) => Promise<StartState>;
-}
-
-/** The state of a projection after a batch. */
-interface ProjectionState {
-  readonly state: StandaloneProjection;
-  /** The hash of the rows, for stores that keep a state hash. */
-  readonly rows: StateHash | undefined;
-  readonly head: number;
-  readonly at: number;
-  /** The batches that the state lacks. */
-  readonly parked: readonly Parked[];
-}
-
-/** A state to start from, with a hold on the batches after it. */
-export interface StartState extends ProjectionState {
-  readonly hold: Hold;
-}
-
-/** Keeps the batches in the source that a projection has yet to fold. */
-export interface Hold {
-  /** The offset of the last batch that is no longer needed. */
-  head: () => number;
-  readonly release: () => void;
-}
+import { parkedSequences } from '../../txn/metadata/reserved-sequences.js';
 
 /** Starts a projection of the store with these parts. */
 type Follow = (
@@ -383,20 +340,3 @@ type Sequences = () => AnyBatch['sequences'];
 
 /** Folds a batch and passes its changes on, while they can still be undone. */
 type Work = (take: (changes: readonly AnyChange[]) => void) => void;
-
-/** The sequences that record the version and dependencies of a projection, and the batches that it lacks. */
-export function projectionMetadata(
-  { state, rows, parked }: ProjectionState,
-  source: DependencySources,
-): Omit<MetadataStart, 'head'> {
-  const { name, version } = state.definition;
-  const all = { [versionSequence(name)]: version, ...parkedSequences(parked.map(({ offset }) => offset)) };
-  return {
-    sequences: new Map([...Object.entries(all), ...new DependencyRecord(state.definition, source).entries]),
-    streams: new Map(),
-    unknown: new UnknownTables(),
-    ids: [],
-    newest: undefined,
-    rows,
-  };
-}

@@ -24,7 +24,7 @@ import { SnapshotSchedule, type GrowthLimits } from '../writers/snapshot-schedul
 import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { AppendTurns } from './append-turns.js';
 import { isOutdatedRead } from './block-receiver.js';
-import { startSharedEffects } from './shared-effects.js';
+import { startSharedEffects } from '../../features/effects/start-effects.js';
 import { SharedLogStore, type SharedStoreParts } from './shared-log-store.js';
 import { SharedWriter } from './shared-writer.js';
 import { WriterElection } from './writer-election.js';

@@ -1,17 +1,19 @@
-import type { EventDefinition } from '../events/event.js';
+import type { EventDefinition } from './event.js';
 import { cloneData, setOwn } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import type { AnyEvent } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { refusal, type EventDefinitions } from '../events/emitted-events.js';
-import type { DeliveryRow } from './outbox-tables.js';
+import { refusal, type EventDefinitions } from './emitted-events.js';
 
-type StoredEvent = Readonly<Pick<DeliveryRow, 'type' | 'data'>> &
-  Pick<AnyEvent, 'stream' | 'position'> & { readonly version: number };
+/** An event as a row has it. */
+interface StoredEvent extends Pick<AnyEvent, 'stream' | 'position'> {
+  readonly type: string;
+  readonly data: unknown;
+  readonly version: number;
+}
 
 /**
- * The event of a delivery, converted to the present definition of its type: a program may have changed it while the
- * delivery was due.
+ * A stored event, converted to the present definition of its type: a program may have changed that since.
  *
  * @throws `EventUnknown` if the type no longer exists, `EventInvalid` if the data do not fit
  */

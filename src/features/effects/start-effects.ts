@@ -1,0 +1,46 @@
+import type { Observable } from 'rxjs';
+
+import type { BlockLog } from '../../log/blocks/block-log.js';
+import type { SharedLogPlan } from '../../log/blocks/shared-log.js';
+import type { StoreWriter } from '../../store/store-writer.js';
+import type { EffectParts } from './effects-feature.js';
+import { OutboxProcessor } from './outbox-processor.js';
+import { OutboxWriter } from './outbox-writer.js';
+import { EffectLease } from './effect-lease.js';
+
+interface Sharing {
+  readonly log: BlockLog;
+  readonly plan: SharedLogPlan;
+  /** Tells whether this process writes. */
+  readonly election: { readonly changes: Observable<{ readonly role: string }> };
+}
+
+/** @param isActive false if another process runs the effects for now */
+export function startEffects(
+  parts: EffectParts,
+  writer: Pick<StoreWriter, 'commit'>,
+  isActive = true,
+): OutboxProcessor | undefined {
+  const processor = parts.outbox && new OutboxProcessor(parts, parts.outbox, writer);
+  processor?.setActive(isActive);
+  return processor;
+}
+
+/** Runs the effects in the process that writes. If all of them do, a lease says which one. */
+export function startSharedEffects(
+  parts: EffectParts,
+  writer: Pick<StoreWriter, 'commit'>,
+  { log, plan, election }: Sharing,
+): OutboxProcessor | undefined {
+  const { outbox: reader } = parts;
+  if (reader === undefined) return undefined;
+  const isShared = plan.writers === 'many';
+  if (isShared) reader.outbox.process = log.process;
+  const effects = startEffects(parts, writer, false)!;
+  election.changes.subscribe(({ role }) => effects.setActive(role === 'writer'));
+  if (isShared) {
+    const { takeoverMs } = plan;
+    effects.useLease(new EffectLease({ log, takeoverMs, reader, writer: new OutboxWriter(parts, writer) }));
+  }
+  return effects;
+}

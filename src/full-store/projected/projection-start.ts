@@ -1,0 +1,74 @@
+import type { StateHash } from '../../codecs/values/state-hash.js';
+import type { MetadataStart } from '../../features/encoding/stored-metadata.js';
+import { UnknownTables } from '../../features/encoding/unknown-tables.js';
+import { DependencyRecord, type DependencySources } from '../../features/projections/build/dependency-record.js';
+import type { RetryPolicy } from '../../features/projections/build/fold-retry.js';
+import type { Parked } from '../../features/projections/build/parked-batches.js';
+import { StandaloneProjection } from '../../features/projections/build/standalone-projection.js';
+import type { ProjectionDefinition } from '../../features/projections/definition/projection.js';
+import type { OlderBatches } from '../../features/projections/refolded-batches.js';
+import type { Committer } from '../../txn/commit/committer.js';
+import { parkedSequences, versionSequence } from '../../txn/metadata/reserved-sequences.js';
+import type { FullParts } from '../full-parts.js';
+
+/** The checked options of a projection that follows a store. */
+export interface FollowPlan extends RetryPolicy {
+  /** Batches folded per turn of the event loop. */
+  readonly batches: number;
+  /** True to keep the batches in the source that are yet to be folded, even beyond its retention. */
+  readonly hold: boolean;
+}
+
+export interface ProjectedStart {
+  /** The store that is followed. */
+  readonly source: FullParts;
+  /** Reads the batches that the source no longer has in memory. */
+  readonly older: OlderBatches | undefined;
+  /** The parts of the store that has the projection's tables. */
+  readonly parts: FullParts;
+  readonly committer: Committer;
+  readonly start: StartState;
+  readonly plan: FollowPlan;
+  /** Builds a new state from the source. When the signal aborts, it stops holding batches there. */
+  readonly build: (definition: ProjectionDefinition, signal?: AbortSignal) => Promise<StartState>;
+}
+
+/** The state of a projection after a batch. */
+export interface ProjectionState {
+  readonly state: StandaloneProjection;
+  /** The hash of the rows, for stores that keep a state hash. */
+  readonly rows: StateHash | undefined;
+  readonly head: number;
+  readonly at: number;
+  /** The batches that the state lacks. */
+  readonly parked: readonly Parked[];
+}
+
+/** A state to start from, with a hold on the batches after it. */
+export interface StartState extends ProjectionState {
+  readonly hold: Hold;
+}
+
+/** Keeps the batches in the source that a projection has yet to fold. */
+export interface Hold {
+  /** The offset of the last batch that is no longer needed. */
+  head: () => number;
+  readonly release: () => void;
+}
+
+/** The sequences that record the version and dependencies of a projection, and the batches that it lacks. */
+export function projectionMetadata(
+  { state, rows, parked }: ProjectionState,
+  source: DependencySources,
+): Omit<MetadataStart, 'head'> {
+  const { name, version } = state.definition;
+  const all = { [versionSequence(name)]: version, ...parkedSequences(parked.map(({ offset }) => offset)) };
+  return {
+    sequences: new Map([...Object.entries(all), ...new DependencyRecord(state.definition, source).entries]),
+    streams: new Map(),
+    unknown: new UnknownTables(),
+    ids: [],
+    newest: undefined,
+    rows,
+  };
+}
