@@ -8,7 +8,7 @@ import { refusal, type EventDefinitions } from './emitted-events.js';
 /** An event as a row has it. */
 interface StoredEvent extends Pick<AnyEvent, 'stream' | 'position'> {
   readonly type: string;
-  readonly data: unknown;
+  readonly data: Readonly<Record<string, unknown>>;
   readonly version: number;
 }
 

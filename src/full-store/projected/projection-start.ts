@@ -4,7 +4,7 @@ import { UnknownTables } from '../../features/encoding/unknown-tables.js';
 import { DependencyRecord, type DependencySources } from '../../features/projections/build/dependency-record.js';
 import type { RetryPolicy } from '../../features/projections/build/fold-retry.js';
 import type { Parked } from '../../features/projections/build/parked-batches.js';
-import { StandaloneProjection } from '../../features/projections/build/standalone-projection.js';
+import type { StandaloneProjection } from '../../features/projections/build/standalone-projection.js';
 import type { ProjectionDefinition } from '../../features/projections/definition/projection.js';
 import type { OlderBatches } from '../../features/projections/refolded-batches.js';
 import type { Committer } from '../../txn/commit/committer.js';
