@@ -1,11 +1,12 @@
 import { Consumers } from '../features/consumers/consumers.js';
 import { addEffects, type EffectParts } from '../features/effects/effects-feature.js';
-import type { EncodedLog } from '../features/encoding/encoded-log.js';
+import { EncodedLog } from '../features/encoding/encoded-log.js';
 import { addEncoding, createEncodings, type Encodings } from '../features/encoding/encoding-feature.js';
 import type { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import type { ErasureParts } from '../features/erasure/erasure-parts.js';
 import type { StoreErasure } from '../features/erasure/erasure-plan.js';
 import { addEvents, type EventParts } from '../features/events/events-feature.js';
+import { StreamIndex } from '../features/events/stream-index.js';
 import { addExpiry, type ExpiryParts } from '../features/expiry/expiry-feature.js';
 import { addPastStates } from '../features/past-states/past-states-feature.js';
 import type { ProjectionGaps } from '../features/projections/build/projection-gaps.js';
@@ -16,6 +17,7 @@ import { WriteMetrics } from '../features/statistics/write-metrics.js';
 import { addUpgrades } from '../features/upgrades/upgrades-feature.js';
 import { Erasures } from '../log/erasures.js';
 import type { Feed } from '../log/memory/feed.js';
+import type { LogOrigin } from '../log/memory/memory-log.js';
 import type { Retention } from '../projections/history/retention.js';
 import { createStoreParts, type StorePartsInit } from '../store/store-parts.js';
 import type { Committer } from '../txn/commit/committer.js';
@@ -71,4 +73,9 @@ export function createFullParts(init: FullPartsInit): FullParts {
     addUpgrades(parts);
     return full;
   });
+}
+
+/** The log in memory of a full store: it encodes its old batches, and finds the events of each stream. */
+export function createLog(lineage: string, after: LogOrigin): EncodedLog {
+  return new EncodedLog(lineage, after, new StreamIndex());
 }

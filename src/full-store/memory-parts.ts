@@ -5,8 +5,7 @@ import { LoadedState, type LoadOptions } from '../features/snapshots/snapshot-lo
 import type { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
 import { Engine } from '../projections/tables/engine.js';
 import { MemoryCommitter } from '../txn/commit/committer.js';
-import { createLog } from './create-log.js';
-import { createFullParts, type FullParts } from './full-parts.js';
+import { createFullParts, createLog, type FullParts } from './full-parts.js';
 import type { FullSettings } from './full-settings.js';
 
 /** Creates the parts of a store whose log is in memory, and loads its snapshot, if any. */
@@ -24,7 +23,10 @@ export function createMemoryParts(settings: FullSettings, lineage = settings.lin
     metadata.reset(loaded);
   }
   const parts = createFullParts({
-    ...{ settings, engine, log, metadata },
+    settings,
+    engine,
+    log,
+    metadata,
     createCommitter: (feed, retention) => new MemoryCommitter(log, feed, retention),
   });
   // Starts to build the indexes of a snapshot in the background.

@@ -68,8 +68,12 @@ export async function* readLog<
   try {
     if (isOver()) return;
     const parts = {
-      ...{ codec: settings.codec, development: false, stateHash: false, onError: settings.onError },
-      ...{ today: currentSchema(settings), scheduler: platform },
+      codec: settings.codec,
+      development: false,
+      stateHash: false,
+      onError: settings.onError,
+      today: currentSchema(settings),
+      scheduler: platform,
       unknown: { advanceStream: () => undefined, changeUnknown: () => undefined },
     };
     let next = from === undefined ? source.floor : Math.max(1, first);

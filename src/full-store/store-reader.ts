@@ -13,7 +13,7 @@ import { type Position } from '../log/position.js';
 import { SYNC, type Pacer } from '../platform/pacer.js';
 import { runStepsNow, type Steps } from '../platform/steps.js';
 import type { View } from '../projections/queries/view-types.js';
-import type { Snapshot } from '../features/snapshots/snapshot.js';
+import { takeSnapshot, type Snapshot } from '../features/snapshots/snapshot.js';
 import { CoreReader } from '../store/core-reader.js';
 import type { HistoryRange, RowChange } from '../store/store-types.js';
 import { checkStore } from './check-store.js';
@@ -22,7 +22,6 @@ import { readDiff, readRowHistory } from '../store/past-reads.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
 import { stepsInSlices, stepsOf } from '../features/past-states/steps.js';
 import { statsOf, type StoreStats } from '../features/statistics/stats.js';
-import { takeSnapshot } from '../features/snapshots/take-snapshot.js';
 import type { FullParts } from './full-parts.js';
 import type { ProjectedStore, ProjectOptions, ReadableStore } from './types/readable-store.js';
 

@@ -2,7 +2,7 @@ import { checkTableName } from '../codecs/definitions/check-table-name.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { definitionOf, type TableDefinition } from '../codecs/definitions/table.js';
 import { DEFAULT_KEEP, keepOptionError, type Keep } from '../log/retention-options.js';
-import { invalidDefinition as invalid, show } from '../platform/errors.js';
+import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import { ignoreRejection, isThenable } from '../platform/promises.js';
 import type { HistorySettings } from '../projections/history/retention.js';
@@ -37,8 +37,7 @@ export const CORE_OPTIONS = [
 export function checkOptionNames(options: unknown, known: readonly string[], advice = ''): void {
   if (typeof options !== 'object' || options === null)
     throw invalid('options', `must be an object such as { tables }, got ${show(options)}`);
-  const unknown = Object.keys(options).find((name) => !known.includes(name));
-  if (unknown !== undefined) throw invalid(unknown, `unknown option: use ${known.join(', ')}${advice}`);
+  refuseUnknownOptions('', options, known, `unknown option: use ${known.join(', ')}${advice}`);
 }
 
 /** Checks the options other than `tables`, and fills in defaults. @throws `DefinitionInvalid` */
@@ -102,9 +101,7 @@ function strictSettings(strict: unknown): { readonly filterRows: number } {
   if (strict === undefined) return { filterRows: Infinity };
   if (typeof strict !== 'object' || strict === null)
     throw invalid('strict', `must be { filterRows }, got ${show(strict)}`);
-  for (const name of Object.keys(strict)) {
-    if (name !== 'filterRows') throw invalid(`strict.${name}`, 'unknown option: use filterRows');
-  }
+  refuseUnknownOptions('strict.', strict, ['filterRows']);
   const { filterRows } = strict as { readonly filterRows?: unknown };
   if (!isCount(filterRows))
     throw invalid('strict.filterRows', `must be a whole number from 0, got ${show(filterRows)}`);

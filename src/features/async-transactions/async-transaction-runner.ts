@@ -39,7 +39,7 @@ type Outcome = { readonly conflict: ReadConflict } | { readonly conflict?: undef
 const WAIT_MAX_MS = 1000;
 
 /** The length of a slice of the time in which batches are compared with what a body has read. */
-const SLICE_MS = 5;
+const CHECK_SLICE_MS = 5;
 
 /**
  * Runs bodies that may await. A body reads the state at its begin, and its writes are kept aside. When it has ended,
@@ -112,7 +112,7 @@ export class AsyncTransactionRunner {
     try {
       const result = await tx.run(() => call.body(new (classes.subclassOf(AsyncFacade))(tx)));
       const check = tx.check();
-      const slice = new TimeSlice(SLICE_MS, platform);
+      const slice = new TimeSlice(CHECK_SLICE_MS, platform);
       let conflict: ReadConflict | undefined;
       while (tx.failure === undefined && conflict === undefined && !check.isDone) {
         conflict = check.step();

@@ -1,4 +1,4 @@
-import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
 import { TIMER_MS_MAX } from '../../platform/platform.js';
 import { isObject } from '../../codecs/values/codec.js';
 import type { Events } from '../../codecs/definitions/event-types.js';
@@ -56,7 +56,7 @@ const RETRY_OPTIONS = ['times', 'firstMs', 'maxMs', 'when'];
  */
 export function effects<const E extends Events>(options: EffectOptions<E>): Effects {
   if (!isObject(options)) throw invalid('options', `effects() needs { name, events, on }, got ${show(options)}`);
-  checkNames('', options, OPTIONS);
+  refuseUnknownOptions('', options, OPTIONS);
   const { name, events, on, retry, concurrency } = options as EffectOptions<Events>;
   if (typeof name !== 'string' || name === '' || !name.isWellFormed())
     throw invalid('name', `must be a well-formed, non-empty string, got ${show(name)}`);
@@ -101,7 +101,7 @@ function handlersOf(on: unknown, events: Events): ReadonlyMap<string, AnyHandler
 
 function retryOf(retry: unknown = {}): Required<EffectRetry> {
   if (!isObject(retry)) throw invalid('retry', `must be { times, firstMs, maxMs, when }, got ${show(retry)}`);
-  checkNames('retry.', retry, RETRY_OPTIONS);
+  refuseUnknownOptions('retry.', retry, RETRY_OPTIONS);
   const { times, firstMs, maxMs, when = () => true } = retry as { readonly [N in keyof EffectRetry]: unknown };
   if (typeof when !== 'function') throw invalid('retry.when', `must be a function, got ${show(when)}`);
   return {
@@ -110,11 +110,6 @@ function retryOf(retry: unknown = {}): Required<EffectRetry> {
     maxMs: wholeNumber('retry.maxMs', maxMs, 3_600_000, 0, TIMER_MS_MAX),
     when: when as Required<EffectRetry>['when'],
   };
-}
-
-function checkNames(path: string, options: object, known: readonly string[]): void {
-  const unknown = Object.keys(options).find((name) => !known.includes(name));
-  if (unknown !== undefined) throw invalid(`${path}${unknown}`, `unknown option: use ${known.join(', ')}`);
 }
 
 function wholeNumber(path: string, given: unknown, byDefault: number, min: number, max = Infinity): number {

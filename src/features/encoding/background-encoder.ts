@@ -14,7 +14,7 @@ export interface BackgroundEncoderParts {
 }
 
 /** The length of a time slice, in ms. */
-const SLICE_MS = 2;
+const ENCODING_SLICE_MS = 2;
 
 /** Encodes old segments of the log in idle time, in short slices, to save memory without slowing down writes. */
 export class BackgroundEncoder implements Listener {
@@ -47,7 +47,7 @@ export class BackgroundEncoder implements Listener {
       await backgroundTurn(pause);
       if (this.#isClosed) break;
       const current = codec();
-      const end = elapsed() + SLICE_MS;
+      const end = elapsed() + ENCODING_SLICE_MS;
       while (log.encodeStep(current) && elapsed() < end);
     }
     this.#isRunning = false;

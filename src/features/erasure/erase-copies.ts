@@ -7,7 +7,7 @@ import type { Scrubber } from './scrubber.js';
 export function eraseCopies(tx: OpenTransaction, name: string, scrubber: Scrubber): void {
   const { engine, development } = tx;
   const table = engine.tables.get(name)!;
-  for (const [slot, row] of [...table.rows.entries()]) {
+  for (const [slot, row] of Array.from(table.rows.entries())) {
     const key = row && table.keyOf(row);
     const copy = row && scrubber.row(name, key, row, scrubber.last);
     if (copy === row) continue;

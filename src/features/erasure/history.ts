@@ -2,13 +2,10 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { platform } from '../../platform/platform.js';
 import { isThenable } from '../../platform/promises.js';
-import { TimeSlice } from '../../platform/time-slices.js';
+import { SLICE_MS, TimeSlice } from '../../platform/time-slices.js';
 import { EVERYTHING, type ByteSearch } from './byte-search.js';
 import type { ErasureParts } from './erasure-parts.js';
 import { keyId } from './erasure-plan.js';
-
-/** Length of a time slice, in ms. */
-export const SLICE_MS = 8;
 
 /** Where the batches of a store are read from. */
 export interface BatchSource {

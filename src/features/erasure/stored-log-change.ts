@@ -26,12 +26,11 @@ import { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import { verifySnapshotBytes, type VerifyingSink } from '../../log/format/snapshot-verifier.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { inSlices } from '../../platform/time-slices.js';
+import { inSlices, SLICE_MS } from '../../platform/time-slices.js';
 import { SNAPSHOTS_KEPT } from '../snapshots/newest-snapshot.js';
 import { encodeSnapshot } from '../snapshots/snapshot-encoder.js';
 import { UnknownTables } from '../encoding/unknown-tables.js';
 import { entrySearch } from './byte-search.js';
-import { SLICE_MS } from './history.js';
 import type { Scrubber, StoredNames } from './scrubber.js';
 
 /** What is erased from a stored log. */

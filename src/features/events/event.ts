@@ -1,6 +1,6 @@
 import type { FieldNotes, Input } from '../../codecs/definitions/table-types.js';
 import type { EventSchema } from '../../codecs/evolution/current-schema.js';
-import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
+import { invalidDefinition as invalid, MemoirError, refuseUnknownOptions, show } from '../../platform/errors.js';
 import { isCodec, isObject, type Codec, type TypeOf } from '../../codecs/values/codec.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
@@ -77,8 +77,8 @@ export function event<C extends Schema>(
   const { name, is, decode, encode } = schema.codec;
   if (!isObject(options))
     throw invalid('options', 'the second argument of event() must be { aliases, fields, migrate, personal }');
-  const extra = Object.keys(options).find((key) => !['aliases', 'fields', 'migrate', 'personal'].includes(key));
-  if (extra !== undefined) throw invalid(extra, 'is not an option of event(): use aliases, fields, migrate, personal');
+  const known = ['aliases', 'fields', 'migrate', 'personal'];
+  refuseUnknownOptions('', options, known, `is not an option of event(): use ${known.join(', ')}`);
   const result = Object.freeze({ name, is, decode, encode }) as EventCodec<TypeOf<C>, StandardInput<C>>;
   eventOptions.set(result, { schema, options: copyGraph(options) });
   // Compile now, so that errors point to this call.

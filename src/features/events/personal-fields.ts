@@ -1,4 +1,4 @@
-import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { copyPlain, getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Input } from '../../codecs/definitions/table-types.js';
@@ -59,8 +59,7 @@ export function personalRules(
 
 function personalRule(path: string, given: unknown, known: readonly string[] | undefined): PersonalRule {
   if (!isPlainObject(given)) throw invalid(path, `must be { table, key, fields }, got ${show(given)}`);
-  const extra = Object.keys(given).find((name) => !OPTIONS.includes(name));
-  if (extra !== undefined) throw invalid(`${path}.${extra}`, `unknown option: use ${OPTIONS.join(', ')}`);
+  refuseUnknownOptions(`${path}.`, given, OPTIONS);
   const { table, key, fields, from = {} } = given;
   if (typeof table !== 'string') throw invalid(`${path}.table`, `must be the name of a table, got ${show(table)}`);
   if (!isPlainObject(fields))

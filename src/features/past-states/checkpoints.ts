@@ -26,7 +26,7 @@ export interface CheckpointParts {
 }
 
 /** Length of a time slice, in ms. */
-const SLICE_MS = 2;
+const CHECKPOINT_SLICE_MS = 2;
 
 /** The encoded state at an offset. Bytes that have left the process must have been verified. */
 export class Checkpoint {
@@ -125,7 +125,7 @@ export class Checkpoints implements Listener {
     const snapshot = new Snapshot(layout(), state, scheduler);
     this.#current = snapshot;
     try {
-      const bytes = await snapshot.toBytes({ sliceMs: SLICE_MS });
+      const bytes = await snapshot.toBytes({ sliceMs: CHECKPOINT_SLICE_MS });
       if (this.#isDue(snapshot)) this.#all.push(new Checkpoint(offset, bytes, codec));
     } catch (error) {
       // Without this checkpoint, the states around it take longer to rebuild.

@@ -1,7 +1,7 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { lineageChangedError } from '../../log/position.js';
 import { platform } from '../../platform/platform.js';
-import { TimeSlice } from '../../platform/time-slices.js';
+import { SLICE_MS, TimeSlice } from '../../platform/time-slices.js';
 import type { PinnedState } from '../../projections/queries/view.js';
 import { applyBatch } from '../../projections/tables/apply-batch.js';
 import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
@@ -10,9 +10,6 @@ import type { StoreWriter } from '../../store/store-writer.js';
 import { ConditionSearch, firstWhere, type AnyFirstState, type Condition } from './first-where.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { SlicedRead } from './sliced-read.js';
-
-/** Length of a time slice, in ms. */
-const SLICE_MS = 8;
 
 /**
  * As `firstWhere`, but starts from the empty state before the first batch if the log outside the process still has all

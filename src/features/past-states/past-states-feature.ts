@@ -1,5 +1,5 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { HistorySettings } from '../../projections/history/retention.js';
 import { limitOrDefault } from '../../store/store-settings.js';
@@ -36,10 +36,7 @@ export function addPastStates(parts: EncodingParts): PastStates {
 export function historySettings(history: unknown = {}): HistorySettings {
   if (typeof history !== 'object' || history === null)
     throw invalid('history', `must be { batches, checkpointEvery }, got ${show(history)}`);
-  for (const name of Object.keys(history)) {
-    if (!['batches', 'checkpointEvery'].includes(name))
-      throw invalid(`history.${name}`, 'unknown option: use batches, checkpointEvery');
-  }
+  refuseUnknownOptions('history.', history, ['batches', 'checkpointEvery']);
   const given = history as { readonly batches?: unknown; readonly checkpointEvery?: unknown };
   const batches = limitOrDefault('history.batches', given.batches, Infinity);
   if (given.checkpointEvery === undefined) return { batches };

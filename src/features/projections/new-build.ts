@@ -7,9 +7,6 @@ import { loadLastFolded } from './last-folded.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import type { ProjectionParts } from './projections-feature.js';
 
-/** Default length of a time slice of building, in milliseconds. */
-export const SLICE_MS = 8;
-
 /**
  * Bytes of batches that may arrive while building holds a view of the store. With 16 times as many, writers were a
  * third slower: their removed index entries had to be kept in the history for that view.
@@ -49,7 +46,11 @@ export function newBuild(
 ): OnlineBuild {
   const { engine, retained: log, views, streams, retention, settings, transactions } = parts;
   return new OnlineBuild(state, {
-    ...{ log, views, tables: engine.tables, turns: platform, ...pace },
+    log,
+    views,
+    tables: engine.tables,
+    turns: platform,
+    ...pace,
     guard: () => streams.checkOpen(),
     forbidTransactions: (work) => transactions.forbidDuring(work),
     older: () => writer?.readOlder(log.head),

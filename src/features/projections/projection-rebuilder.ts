@@ -3,6 +3,7 @@ import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { ignoreRejection, isThenable } from '../../platform/promises.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import { handOutChanges } from '../../log/hand-out.js';
+import { SLICE_MS } from '../../platform/time-slices.js';
 import {
   checkIndexes,
   checkSources,
@@ -19,7 +20,7 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import type { ProjectionParts } from './projections-feature.js';
 import type { RebuildOptions, Rebuilt } from './rebuild-types.js';
-import { canBuild, emptyState, newBuild, SLICE_MS, type Pace } from './new-build.js';
+import { canBuild, emptyState, newBuild, type Pace } from './new-build.js';
 
 /** Decides, given the rows that differ, whether a rebuilt projection replaces the present one. */
 type Accept = (changes: readonly AnyChange[]) => unknown;

@@ -1,4 +1,4 @@
-import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
 import { isObject } from '../../codecs/values/codec.js';
 import type { ReferenceDefinition } from '../../codecs/definitions/reference-types.js';
 import { checkField, checkKeyField, type RowFields } from '../../codecs/definitions/row-fields.js';
@@ -26,8 +26,7 @@ function checkReference(
   const path = `references.${name}`;
   if (name === '' || !name.isWellFormed()) throw invalid(path, 'the name must be a non-empty, well-formed string');
   if (!isObject(given)) throw invalid(path, `must be { fields, to, onDelete }, got ${show(given)}`);
-  const extra = Object.keys(given).find((option) => !OPTIONS.includes(option));
-  if (extra !== undefined) throw invalid(`${path}.${extra}`, `is not an option: use ${OPTIONS.join(', ')}`);
+  refuseUnknownOptions(`${path}.`, given, OPTIONS, `is not an option: use ${OPTIONS.join(', ')}`);
   const { fields: names, to, onDelete = 'restrict', deferrable = false, existing = 'refuse' } = given as Given;
   if (to !== 'self' && typeof to !== 'function')
     throw invalid(`${path}.to`, `must be a function that returns a table, or 'self', got ${show(to)}`);

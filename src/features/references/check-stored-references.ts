@@ -1,12 +1,9 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { inSlices } from '../../platform/time-slices.js';
+import { inSlices, SLICE_MS } from '../../platform/time-slices.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import { missingKey, type References, type TableReference } from './references.js';
-
-/** The longest time without a pause, in ms. */
-const SLICE_MS = 8;
 
 /** Rows checked per step. */
 const ROWS_PER_STEP = 256;

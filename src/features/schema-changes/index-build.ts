@@ -152,11 +152,11 @@ export class IndexBuild implements UnfinishedIndex {
 
   /** Retries rows that were not accepted when they were written: they may have been undone or corrected since. */
   #retry(): void {
-    for (const slot of [...this.#invalid]) {
+    for (const slot of Array.from(this.#invalid)) {
       this.#invalid.delete(slot);
       this.#add(slot, this.#table.rows.at(slot)!);
     }
-    for (const slot of [...this.#conflicting]) {
+    for (const slot of Array.from(this.#conflicting)) {
       this.#conflicting.delete(slot);
       const row = this.#table.rows.at(slot)!;
       this.index.undoInsert(slot, row);

@@ -1,12 +1,10 @@
 import { isWritten } from '../../codecs/bytes/avro-container.js';
 import type { ByteLog, ReadableLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
+import { SLICE_MS } from '../../platform/time-slices.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import type { LogReadOptions } from '../encoding/stored-batches.js';
 import { LoadedState } from './snapshot-loader.js';
-
-/** Length of a time slice of recovery, in ms. */
-const SLICE_MS = 8;
 
 /** Snapshots kept for recovery: if the newest is damaged, the one before it is used. */
 export const SNAPSHOTS_KEPT = 2;

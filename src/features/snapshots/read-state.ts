@@ -54,7 +54,10 @@ export async function readHistory(
   if (source.head < head || source.floor > head + 1) return undefined;
   const { lineage, shelf } = source;
   const upToHead: ReadableLog = {
-    ...{ lineage, shelf, head, floor: source.floor },
+    lineage,
+    shelf,
+    head,
+    floor: source.floor,
     read: (from, to = head) => source.read(from, Math.min(to, head)),
   };
   const offsets = await shelf.list();

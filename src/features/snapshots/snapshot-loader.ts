@@ -111,7 +111,9 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
     const isCurrent = (schema: StoreSchema): boolean => schemaText(schema) === schemaText(today);
     const sinkFor = (schema: StoreSchema): LoadedState | undefined => (isCurrent(schema) ? loaded : undefined);
     const image = await verifySnapshot(bytes, reading, scheduler, {
-      ...{ sinkFor, ownsBytes: isOwn, trustsChecksum: isOwn && !stateHash },
+      sinkFor,
+      ownsBytes: isOwn,
+      trustsChecksum: isOwn && !stateHash,
     });
     if (!isCurrent(image.schema)) return { image, loaded: await LoadedState.loadInSlices(image, engine, plan) };
     for await (const _ of inSlices(loaded.#finish(image.offset), sliceMs, scheduler));

@@ -1,8 +1,10 @@
 import { MemoirError, show } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
 import { INSPECT, sizesOf, summary } from '../../projections/queries/summary.js';
+import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { encodeSnapshot, type SnapshotState } from './snapshot-encoder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
-import { inSlices, type Scheduler } from '../../platform/time-slices.js';
+import { inSlices, SLICE_MS, type Scheduler } from '../../platform/time-slices.js';
 import type { PinnedView } from '../../projections/queries/view.js';
 
 export interface SnapshotOptions {
@@ -103,7 +105,15 @@ function* concatenate(chunks: readonly Uint8Array[], into: Uint8Array): Generato
 }
 
 /** @throws `OptionInvalid` */
-export function sliceMsOf({ sliceMs = 8 }: SnapshotOptions): number {
+export function sliceMsOf({ sliceMs = SLICE_MS }: SnapshotOptions): number {
   if (typeof sliceMs === 'number' && sliceMs > 0) return sliceMs;
   throw new MemoirError('OptionInvalid', `sliceMs must be a number above 0, got ${show(sliceMs)}`);
+}
+
+/** Takes a snapshot of the head. It holds history until it is encoded or closed; `holders()` lists it by its label. */
+export function takeSnapshot(parts: EncodingParts, label: string, scheduler: Scheduler = platform): Snapshot {
+  const content = parts.metadata.capture();
+  const layout = parts.snapshotLayout(content);
+  const view = parts.views.open(label);
+  return new Snapshot(layout, { view, at: parts.log.lastAt, ...content }, scheduler);
 }

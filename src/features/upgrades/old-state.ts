@@ -52,7 +52,12 @@ export function loadOldState(settings: Settings, upgrade: UpgradeDefinition, ima
 function oldSettings(settings: Settings, { from, migrate }: UpgradeDefinition): Settings {
   return {
     ...settings,
-    ...{ definitions: from, migrate, projections: [], events: new Map(), stateHash: false, filterRows: Infinity },
+    definitions: from,
+    migrate,
+    projections: [],
+    events: new Map(),
+    stateHash: false,
+    filterRows: Infinity,
     unknownFields: new UnknownFieldShapes(),
     drop: { has: () => true },
   };

@@ -5,7 +5,7 @@ import { definitionOf, type TableDefinition } from '../../codecs/definitions/tab
 import type { RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema, type Migrate } from '../../codecs/evolution/current-schema.js';
 import { isObject } from '../../codecs/values/codec.js';
-import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
 import type { ViewFacade } from '../../projections/queries/view.js';
 import type { View } from '../../projections/queries/view-types.js';
 import type { PublicTransaction } from '../../txn/transaction.js';
@@ -101,8 +101,7 @@ export function upgrade<const F extends Tables, const T extends Tables, const N 
   options: UpgradeOptions<F, T, N>,
 ): Upgrade<F, T> {
   if (!isObject(options)) throw invalid('options', 'upgrade() needs { name, from, to, run }');
-  const unknown = Object.keys(options).find((key) => !OPTIONS.includes(key));
-  if (unknown !== undefined) throw invalid(unknown, `is not an option of upgrade, which has ${OPTIONS.join(', ')}`);
+  refuseUnknownOptions('', options, OPTIONS, `is not an option of upgrade, which has ${OPTIONS.join(', ')}`);
   const { name, from, to, migrate, run } = options;
   if (typeof name !== 'string' || name === '' || !name.isWellFormed())
     throw invalid('name', `must be a well-formed, non-empty string, got ${show(name)}`);
@@ -148,9 +147,8 @@ function tablesOf(path: string, tables: unknown): ReadonlyMap<string, TableDefin
 function portionsOf(given: unknown, from: ReadonlyMap<string, unknown>): UpgradeDefinition['portions'] {
   if (given === undefined) return undefined;
   if (!isObject(given)) throw invalid('portions', `must be such as { of: 'customers' }, got ${show(given)}`);
-  const { of, rows = PORTION_ROWS, ...others } = given as Partial<UpgradePortions<string>>;
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined) throw invalid(`portions.${unknown}`, 'unknown option: use of, rows');
+  const { of, rows = PORTION_ROWS } = given as Partial<UpgradePortions<string>>;
+  refuseUnknownOptions('portions.', given, ['of', 'rows']);
   if (of === undefined || !from.has(of))
     throw invalid('portions.of', `must be one of ${[...from.keys()].join(', ')}, got ${show(of)}`);
   if (!Number.isSafeInteger(rows) || rows < 1)

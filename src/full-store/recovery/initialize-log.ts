@@ -1,13 +1,13 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
-import type { Snapshot } from '../../features/snapshots/snapshot.js';
-import { takeSnapshot } from '../../features/snapshots/take-snapshot.js';
+import { takeSnapshot, type Snapshot } from '../../features/snapshots/snapshot.js';
 import { runUpgradesNow } from '../../features/upgrades/run-upgrades.js';
 import type { ByteLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
+import { SLICE_MS } from '../../platform/time-slices.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { adoptProjections } from '../../features/projections/build/stored-projections.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
@@ -15,7 +15,6 @@ import { checkReferencesInSlices } from '../../features/references/check-stored-
 import type { FullSettings } from '../full-settings.js';
 import { createMemoryParts } from '../memory-parts.js';
 import { MemoryWriter } from '../writers/memory-writer.js';
-import { SLICE_MS } from './recover-store.js';
 
 /** Writes a snapshot to an empty log. @throws `LogNotEmpty`, and errors for rows that do not fit the tables */
 export async function initializeLog(

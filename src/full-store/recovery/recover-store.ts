@@ -29,14 +29,10 @@ import { Engine } from '../../projections/tables/engine.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { LogArchive, type ArchivedLog } from '../archive/log-archive.js';
 import { addOlderGaps } from '../archive/older-gaps.js';
-import { createLog } from '../create-log.js';
-import { createFullParts, type FullParts } from '../full-parts.js';
+import { createFullParts, createLog, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import { StoredSchemas } from './stored-schemas.js';
-
-/** Length of a time slice of recovery, in ms. */
-export const SLICE_MS = 8;
 
 /** Recovered batches after which retention is applied. */
 const BATCHES_PER_TRIM = 1024;
@@ -141,7 +137,13 @@ export async function recoverStore(options: RecoverOptions): Promise<RecoveredSt
   const log = createLog(durableLog.lineage, { head: firstKept - 1, lastAt: atStart ?? -Infinity });
   const retained = new RetainedLog(log);
   const parts = createFullParts({
-    ...{ settings, engine, log, retained, metadata, pending, gaps },
+    settings,
+    engine,
+    log,
+    retained,
+    metadata,
+    pending,
+    gaps,
     createCommitter: (feed, retention, written) =>
       createCommitter({ log, retained, metadata, feed, retention, written }),
   });

@@ -33,7 +33,9 @@ export async function followLog(settings: FullSettings, open: OpenLog): Promise<
     let committer: Committer | undefined;
     const recovered = await recoverStore({
       // The writer may remove old batches faster than they can be read.
-      ...{ settings, durableLog: source, hasHistory: compactions < ATTEMPTS / 2 },
+      settings,
+      durableLog: source,
+      hasHistory: compactions < ATTEMPTS / 2,
       allMetadata: [new StoredMetadata(settings.idWindow, settings.stateHash)],
       createCommitter: ({ log, feed, retention }) => (committer = new MemoryCommitter(log, feed, retention)),
     });

@@ -3,7 +3,7 @@ import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import { proportionalScheduler } from '../../platform/time-slices.js';
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
-import type { Snapshot } from '../../features/snapshots/snapshot.js';
+import { takeSnapshot, type Snapshot } from '../../features/snapshots/snapshot.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
@@ -12,7 +12,6 @@ import { durableErasureLog, type AppendedLog, type ErasureLog } from '../../feat
 import type { FullParts } from '../full-parts.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
 import { replaceState, SnapshotRestore } from '../restore.js';
-import { takeSnapshot } from '../../features/snapshots/take-snapshot.js';
 import type { RestoreOptions } from '../types/options.js';
 import { ClockCheck } from '../../store/clock-check.js';
 import type { FullWriter } from './full-writer.js';
@@ -36,7 +35,7 @@ type Thrown = { readonly error: unknown };
  * Length of a time slice for encoding a snapshot, in ms. A short slice mostly fits into the time that a group of
  * transactions waits for the disk. On a busy event loop, slices are merged up to `BUSY_SLICE_MS`.
  */
-const SLICE_MS = 1.5;
+const SNAPSHOT_SLICE_MS = 1.5;
 const BUSY_SLICE_MS = 3;
 
 /** Commits to a log outside the process: a transaction is over when that log has its batch. */
@@ -205,7 +204,7 @@ export class DurableWriter implements FullWriter {
     );
     this.#saving = snapshot;
     try {
-      await shelf.save(snapshot.offset, this.#schedule.measure(snapshot.chunks({ sliceMs: SLICE_MS })));
+      await shelf.save(snapshot.offset, this.#schedule.measure(snapshot.chunks({ sliceMs: SNAPSHOT_SLICE_MS })));
     } catch (error) {
       if (this.#saving !== snapshot) return this.#save();
       throw error;

@@ -30,7 +30,7 @@ export function replaceTables(
 export function replaceRows(tx: OpenTransaction, into: TableState, from: TableState): void {
   const { engine } = tx;
   const wanted = [...new UntypedTableReader(from, HEAD_SCOPE).scan()];
-  for (const row of [...new UntypedTableReader(into, tx).scan()]) {
+  for (const row of Array.from(new UntypedTableReader(into, tx).scan())) {
     const key = into.keyOf(row);
     if (from.slotOf(key) < 0 || from.rows.at(from.slotOf(key)) === undefined) engine.remove(into, into.slotOf(key));
   }

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
 import { messageOf } from '../../../platform/error-message.js';
-import { invalidDefinition as invalid, show } from '../../../platform/errors.js';
+import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../../platform/errors.js';
 import { isCodec, isObject, type TypeOf } from '../../../codecs/values/codec.js';
 import type { Events, NoEvents } from '../../../codecs/definitions/event-types.js';
 import { defineTable, definitionOf, plainTable, type TableDefinition } from '../../../codecs/definitions/table.js';
@@ -173,8 +173,7 @@ export function readyMadeProjection(options: AnyProjection, parameters: FoldPara
 function define(options: AnyProjection, kind: string, extra: readonly string[], given: FoldParameters = {}): object {
   if (!isObject(options)) throw invalid('options', `${kind}() needs { name, sources, ${extra.join(', ')}, on }`);
   const known = [...OPTIONS, ...extra];
-  const unknown = Object.keys(options).find((key) => !known.includes(key));
-  if (unknown !== undefined) throw invalid(unknown, `is not an option of ${kind}, which has ${known.join(', ')}`);
+  refuseUnknownOptions('', options, known, `is not an option of ${kind}, which has ${known.join(', ')}`);
   const { name, version = 1, from = 'log' } = options;
   if (typeof name !== 'string' || name === '' || !name.isWellFormed())
     throw invalid('name', `must be a well-formed, non-empty string, got ${show(name)}`);

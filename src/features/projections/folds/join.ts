@@ -183,7 +183,7 @@ class Joined {
     for (const prefix of keysOf(after)) {
       const range = { prefix };
       const from = tx[other.name]!;
-      for (const match of [...(other.index === PRIMARY ? from.scan(range) : from.scan(other.index, range))])
+      for (const match of Array.from(other.index === PRIMARY ? from.scan(range) : from.scan(other.index, range)))
         if (side === 0) this.#addPair(tx, after, match);
         else this.#addPair(tx, match, after);
     }
@@ -192,7 +192,7 @@ class Joined {
   #removePairs(tx: FoldTables, side: 0 | 1, prefix: readonly unknown[]): void {
     const { name, sides, key, isBare, select } = this.#plan;
     const pairs = tx[this.#pairs]!;
-    for (const pair of [...(side === 0 ? pairs.scan({ prefix }) : pairs.scan('byRight', { prefix }))]) {
+    for (const pair of Array.from(side === 0 ? pairs.scan({ prefix }) : pairs.scan('byRight', { prefix }))) {
       pairs.delete(sides.flatMap((one) => keyInPair(pair, one)));
       const removed = key.map((_, i) => pair[`row${i}`]);
       // Another pair may have the same joined row by now: within a batch, it can be added before this one is removed.

@@ -119,7 +119,7 @@ class Ranking {
     const group = Object.fromEntries(by.map((field) => [field, member[field]]));
     const keyOf = (rank: number): unknown => (prefix.length === 0 ? rank : [...prefix, rank]);
     let rank = 0;
-    for (const row of [...tx[this.#source]!.scan(index, { prefix, limit: n, reverse })])
+    for (const row of Array.from(tx[this.#source]!.scan(index, { prefix, limit: n, reverse })))
       if (ranked.get(keyOf(++rank))?.['row'] !== row) ranked.put({ ...group, rank, row });
     while (ranked.delete(keyOf(++rank)));
   }
