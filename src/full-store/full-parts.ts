@@ -3,7 +3,7 @@ import { addEffects, type EffectParts } from '../features/effects/effects-featur
 import { EncodedLog } from '../features/encoding/encoded-log.js';
 import { addEncoding, createEncodings, type Encodings } from '../features/encoding/encoding-feature.js';
 import type { StoredMetadata } from '../features/encoding/stored-metadata.js';
-import type { ErasureParts } from '../features/erasure/erasure-parts.js';
+import { addErasure, type ErasureParts } from '../features/erasure/erasure-parts.js';
 import type { StoreErasure } from '../features/erasure/erasure-plan.js';
 import { addEvents, type EventParts } from '../features/events/events-feature.js';
 import { StreamIndex } from '../features/events/stream-index.js';
@@ -71,6 +71,7 @@ export function createFullParts(init: FullPartsInit): FullParts {
       writes: new WriteMetrics(),
     };
     addUpgrades(parts);
+    addErasure(parts);
     return full;
   });
 }

@@ -6,10 +6,12 @@ import type { FirstState, ReadOptions, Step, StepsRange } from '../features/past
 import type { Projection } from '../features/projections/definition/projection-types.js';
 import { readStateHash } from '../features/state-hashes/read-state-hash.js';
 import type { EventStream } from '../log/event-stream-types.js';
+import { OffsetWaiters } from '../log/streams/offset-waiters.js';
+import type { Abort } from '../platform/abort.js';
 import { checkOptions } from '../platform/errors.js';
 import type { Change } from '../log/batch.js';
 import type { AnyHandler, Consumption } from '../features/consumers/consumer.js';
-import { type Position } from '../log/position.js';
+import { offsetOf, type Position } from '../log/position.js';
 import { SYNC, type Pacer } from '../platform/pacer.js';
 import { runStepsNow, type Steps } from '../platform/steps.js';
 import type { View } from '../projections/queries/view-types.js';
@@ -43,6 +45,7 @@ export class StoreReader<S extends Tables, E extends Events> extends CoreReader<
   readonly #parts: FullParts;
   readonly #project: StoreReaderParts['project'];
   readonly #close: StoreReaderParts['close'];
+  #waiters: OffsetWaiters | undefined;
 
   constructor({ parts, project, close }: StoreReaderParts) {
     super(parts);
@@ -53,6 +56,16 @@ export class StoreReader<S extends Tables, E extends Events> extends CoreReader<
 
   get retainedFrom(): number {
     return this.#parts.retained.retainedFrom;
+  }
+
+  async waitFor(point: number | Position, options: { readonly signal?: Abort } = {}): Promise<void> {
+    checkOptions('waitFor', options, ['signal']);
+    const { log, feed, streams } = this.#parts;
+    const offset = offsetOf(log, point);
+    // Also during the delivery of that batch, which is over before the caller continues.
+    if (log.head >= offset) return;
+    streams.checkOpen();
+    await (this.#waiters ??= new OffsetWaiters(log, feed)).wait(offset, options.signal);
   }
 
   async asOfAsync(

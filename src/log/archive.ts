@@ -8,7 +8,6 @@ import type { DiskSpace } from './indexed-log.js';
 export interface BatchReader {
   /** @throws `OffsetCompacted`, `Damaged`, `SchemaIncompatible`, `FormatUnknown` */
   at(offset: number): Steps<AnyBatch>;
-  timeOf(offset: number): Steps<number>;
 }
 
 /** Two offsets, inclusive. */
@@ -69,6 +68,8 @@ export interface Archive {
   /** As far as they are known. */
   readonly sizes: { readonly bytes?: number; readonly disk?: DiskSpace };
   reader(pacer: Pacer): BatchReader;
+  /** The last batch at or before a time, here or in memory; may be one below the floor. @throws `OffsetCompacted` */
+  offsetAt(time: number, pacer: Pacer): Steps<number>;
   batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo>;
   /** The batches that may change a row, ascending; undefined if the log has no index. */
   offsetsOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<readonly number[] | undefined>;

@@ -113,20 +113,7 @@ export class RetainedLog implements ReadOnlyLog {
 
   /** The offset of the last batch at or before a time; may be one below the floor. @throws `OffsetCompacted` */
   *offsetAt(time: number, pacer: Pacer): Steps<number> {
-    const { memory } = this;
-    const floor = this.floorFor(pacer);
-    const isInMemory = time >= (memory.floor > memory.head ? memory.lastAt : memory.timeOf(memory.floor));
-    if (isInMemory || this.retainedFrom === memory.floor) return memory.offsetAt(time);
-    const reader = this.reader(pacer);
-    let [low, high] = [floor, memory.floor];
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      if ((yield* reader.timeOf(middle)) <= time) low = middle + 1;
-      else high = middle;
-    }
-    // The batch before the floor may be later, too.
-    if (low === floor && floor > 1) throw compactedError(this, floor - 1, floor);
-    return low - 1;
+    return this.#archive === undefined ? this.memory.offsetAt(time) : yield* this.#archive.offsetAt(time, pacer);
   }
 }
 
@@ -147,11 +134,5 @@ class RetainedReader implements BatchReader {
     if (batch !== undefined) return batch;
     this.#log.checkBatch(offset, this.#pacer);
     return yield* this.#older!.at(offset);
-  }
-
-  *timeOf(offset: number): Steps<number> {
-    const { memory } = this.#log;
-    this.#log.checkBatch(offset, this.#pacer);
-    return offset >= memory.floor ? memory.timeOf(offset) : yield* this.#older!.timeOf(offset);
   }
 }

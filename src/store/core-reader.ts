@@ -1,4 +1,4 @@
-import { map, type Observable } from 'rxjs';
+import type { Observable } from 'rxjs';
 
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
@@ -6,7 +6,6 @@ import type { AnyBatch, Batch, Change } from '../log/batch.js';
 import { handOutBatch } from '../log/hand-out.js';
 import { offsetOf, type Position } from '../log/position.js';
 import type { AnyStreamOptions } from '../log/streams/streams.js';
-import type { Abort } from '../platform/abort.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { SYNC } from '../platform/pacer.js';
 import { runStepsNow } from '../platform/steps.js';
@@ -76,16 +75,12 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     return runStepsNow(readRowHistory(this.#parts, { table, key }, range, SYNC)) as readonly RowChange<R>[];
   }
 
-  live<A>(
-    query: (view: View<S>) => unknown,
-    options: LiveOptions & { readonly stamped?: boolean } = {},
-  ): Observable<A> {
+  live<A>(query: (view: View<S>) => unknown, options: LiveOptions = {}): Observable<A> {
     this.#parts.streams.checkOpen();
     checkFunction(query);
     checkOptions('live', options, ['stamped', 'equal', 'label']);
     if (options.equal !== undefined) checkFunction(options.equal);
-    const results = this.#parts.liveQueries.observe(query, options);
-    return (options.stamped === true ? results : results.pipe(map(({ value }) => value))) as Observable<A>;
+    return this.#parts.liveQueries.observe(query, options) as Observable<A>;
   }
 
   batch(offset: number | Position): Batch<S, E> {
@@ -134,11 +129,6 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
   snapshotThenFollow<A>(query: (view: View<S>) => A): { readonly value: A; readonly next: Position } {
     const { head, lineage } = this.#parts.log;
     return { value: this.read(query), next: { lineage, offset: head + 1 } };
-  }
-
-  async waitFor(point: number | Position, options: { readonly signal?: Abort } = {}): Promise<void> {
-    checkOptions('waitFor', options, ['signal']);
-    return this.#parts.streams.waitFor(point, options.signal);
   }
 
   holders(): readonly Holder[] {

@@ -4,7 +4,6 @@ import type { KeyOf, RowOf, Tables } from '../codecs/definitions/table-types.js'
 import type { Batch, Change, ChangeKind, Meta } from '../log/batch.js';
 import type { Position } from '../log/position.js';
 import type { Marker } from '../log/streams/cursor.js';
-import type { Abort } from '../platform/abort.js';
 import type { Holder } from '../projections/history/pins.js';
 import type { Equality, Stamped } from '../projections/queries/live/maintainer.js';
 import type { View } from '../projections/queries/view-types.js';
@@ -102,8 +101,6 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
     query: (view: View<S>) => A,
     options?: { readonly equal?: Equality<A>; readonly label?: string },
   ): Observable<A>;
-  /** Resolves once a batch has been appended and delivered to subscribers. @throws `WaitAborted`, `StoreClosed` */
-  waitFor(offset: number | Position, options?: { readonly signal?: Abort }): Promise<void>;
   /** Readers that prevent history from being reclaimed, oldest first. */
   holders(): readonly Holder[];
 }
@@ -162,7 +159,7 @@ export interface CoreStore<S extends Tables, E extends Events = NoEvents>
    * @throws `NestedTransaction`, `StoreClosed`, and any error of `work`
    */
   together<A>(work: () => A): A;
-  /** Ends streams, live queries and `waitFor`. The store remains readable; writes throw `StoreClosed`. */
+  /** Ends streams and live queries. The store remains readable; writes throw `StoreClosed`. */
   close(): void;
 }
 

@@ -5,10 +5,7 @@ import type { ReadOnlyLog } from '../log/log.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../log/position.js';
 import type { View } from '../projections/queries/view-types.js';
 import type { ConflictCheck } from '../projections/queries/live/conflict-check.js';
-import { tablesOf } from '../projections/queries/read-set.js';
 import type { ChangedKeys } from './changed-keys.js';
-import { erasureConflict } from './metadata/erases.js';
-import type { StoreMetadata } from './metadata/store-metadata.js';
 import type { Committer } from './commit/committer.js';
 import type { TransactionHooks } from './transaction-hooks.js';
 
@@ -37,8 +34,7 @@ export type TrackReads = (query: (view: never) => unknown) => ConflictCheck;
 export interface ExpectationParts {
   readonly log: ReadOnlyLog;
   readonly committer: Committer;
-  readonly metadata: StoreMetadata;
-  readonly hooks: Pick<TransactionHooks<never>, 'checkExpectation'>;
+  readonly hooks: Pick<TransactionHooks<never>, 'checkExpectation' | 'checkReads'>;
   readonly trackReads: TrackReads;
   readonly changedKeys: ChangedKeys;
 }
@@ -86,16 +82,7 @@ function checkQuery(given: object, parts: ExpectationParts): void {
     const change = reads.firstConflict(batch);
     if (change !== undefined) throw queryConflict(change, batch, offset);
   }
-  const erased = erasureConflict(parts, offset, () => tablesOf(reads.reads));
-  if (erased !== undefined) throw erasedError(erased, offset);
-}
-
-function erasedError(
-  { table, offset }: { readonly table: string; readonly offset: number },
-  since: number,
-): MemoirError {
-  const message = `the expected query reads ${table}, from which batch ${offset} erased values after offset ${since}`;
-  return new MemoirError('Conflict', `${message}: read again and retry`, { table, offset, requested: since });
+  parts.hooks.checkReads?.(reads.reads, offset);
 }
 
 function queryConflict({ table, key, kind }: AnyChange, { offset }: AnyBatch, since: number): MemoirError {

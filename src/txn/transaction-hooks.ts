@@ -1,5 +1,6 @@
 import type { AnyChange, AnyEvent } from '../log/batch.js';
 import type { MemoirError } from '../platform/errors.js';
+import type { Read } from '../projections/queries/read-set.js';
 import type { RowHooks } from './writes/write-context.js';
 
 /** Writes further rows. Returns the given changes, followed by its own. */
@@ -17,6 +18,8 @@ export class TransactionHooks<Tx> {
   beforeTransaction: ((body: unknown, hasExpectations: boolean) => number | undefined) | undefined;
   /** Checks a further kind of `expect`. Returns false if the object is not of that kind. */
   checkExpectation: ((expected: object) => boolean) | undefined;
+  /** Throws if what the query of an `expect` read has changed after an offset, in a way that no batch shows. */
+  checkReads: ((reads: readonly Read[], since: number) => void) | undefined;
   /** May write rows before the body does: see `OpenTransaction.housekeeping`. */
   beforeBody: ((tx: Tx, body: unknown) => void) | undefined;
   rows: RowHooks | undefined;

@@ -78,11 +78,10 @@ export class TransactionRunner {
 
   constructor(parts: TransactionRunnerParts) {
     this.#parts = parts;
-    const { committer, metadata, trackReads, changedKeys } = parts;
+    const { committer, trackReads, changedKeys } = parts;
     this.#expectations = {
       log: parts.retained,
       committer,
-      metadata,
       changedKeys,
       hooks: this.hooks,
       trackReads: (query) => this.forbidDuring(() => trackReads(query)),

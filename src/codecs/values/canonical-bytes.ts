@@ -12,6 +12,18 @@ type Data = Readonly<Record<string, unknown>>;
  * name and value.
  */
 export function writeCanonical(value: unknown, to: ByteWriter): void {
+  writeValue(value, to, writeByLayout);
+}
+
+/** The same without caching how to write each form of object, for values that are not rows. */
+export function writeCanonicalUncached(value: unknown, to: ByteWriter): void {
+  writeValue(value, to, writeUncachedFields);
+}
+
+const writeUncachedFields: WriteFields = (fields, to) =>
+  writeSorted(Object.keys(fields), fields, to, writeCanonicalUncached);
+
+function writeValue(value: unknown, to: ByteWriter, writeFields: WriteFields): void {
   switch (typeof value) {
     case 'string':
       to.byte(TAG.string);
@@ -27,7 +39,7 @@ export function writeCanonical(value: unknown, to: ByteWriter): void {
       to.byte(TAG.bigint);
       return to.string(value.toString());
     default:
-      return value === null ? to.byte(TAG.null) : writeObject(value as object, to);
+      return value === null ? to.byte(TAG.null) : writeObject(value as object, to, writeFields);
   }
 }
 
@@ -46,12 +58,12 @@ export const TAG = {
   object: 10,
 } as const;
 
-function writeObject(value: object, to: ByteWriter): void {
+function writeObject(value: object, to: ByteWriter, writeFields: WriteFields): void {
   // Lists first: for them, `instanceof` searches the whole prototype chain.
   if (Array.isArray(value)) {
     to.byte(TAG.list);
     to.long(value.length);
-    for (let i = 0; i < value.length; i++) writeCanonical(value[i], to);
+    for (let i = 0; i < value.length; i++) writeValue(value[i], to, writeFields);
     return;
   }
   if (value instanceof Date) {
@@ -77,7 +89,7 @@ interface Layout {
 }
 
 /** The latest layouts, by their number of fields modulo 16. */
-const layouts: Layout[][] = Array.from({ length: 16 }, () => []);
+const layouts: Layout[][] = /* @__PURE__ */ Array.from({ length: 16 }, () => []);
 
 /** The layouts kept for each number of fields: more take longer to search than they save. */
 const LAYOUTS_MAX = 16;
@@ -90,10 +102,10 @@ let misses = 0;
 const USES_MIN = 200;
 let generatable = 256;
 
-function writeFields(fields: Data, to: ByteWriter): void {
+function writeByLayout(fields: Data, to: ByteWriter): void {
   const names = Object.keys(fields);
   const layout = layoutOf(names);
-  if (layout === undefined) return writeSorted(names.toSorted(), fields, to);
+  if (layout === undefined) return writeSorted(names, fields, to, writeCanonical);
   if (++layout.uses === USES_MIN && generatable > 0) {
     generatable--;
     layout.write = generatedWriter(names) ?? layout.write;
@@ -101,11 +113,11 @@ function writeFields(fields: Data, to: ByteWriter): void {
   layout.write(fields, to);
 }
 
-function writeSorted(names: readonly string[], fields: Data, to: ByteWriter): void {
+function writeSorted(names: string[], fields: Data, to: ByteWriter, write: typeof writeCanonical): void {
   to.long(names.length);
-  for (const name of names) {
+  for (const name of names.sort()) {
     to.string(name);
-    writeCanonical(fields[name], to);
+    write(fields[name], to);
   }
 }
 

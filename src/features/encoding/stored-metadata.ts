@@ -1,25 +1,50 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableSchema } from '../../codecs/schema/store-schema.js';
-import { tableLabel } from '../../codecs/values/state-hash.js';
-import type { AnyBatch } from '../../log/batch.js';
+import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
+import type { AnyBatch, RememberedId } from '../../log/batch.js';
+import { hashedSequences, isHashedSequence } from '../../log/format/dependency-sequences.js';
 import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
+import { RecentTransactionIds } from '../../txn/metadata/recent-transaction-ids.js';
 import { currentProjections, streamPrefixesIn } from '../../txn/metadata/reserved-sequences.js';
-import { StoreMetadata, type CoreContent, type CoreStart } from '../../txn/metadata/store-metadata.js';
+import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
 import { StateHashHistory } from '../state-hashes/state-hash-history.js';
 import { UnknownTables } from './unknown-tables.js';
 
 /** The metadata at one offset. */
-export interface MetadataContent extends CoreContent {
+export interface MetadataContent {
+  /** The last value of each sequence. */
+  readonly sequences: ReadonlyMap<string, number>;
+  /** The last position of each event stream. */
+  readonly streams: ReadonlyMap<string, number>;
+  /** The remembered ids that callers gave, oldest first. */
+  readonly ids: Iterable<RememberedId>;
+  /** The newest batch, if it is known. */
+  readonly newest: AnyBatch | undefined;
   /** The rows of tables that the definitions lack. */
   readonly unknown: UnknownTables;
 }
 
 /** The metadata to begin with, for example that of a snapshot. */
-export type MetadataStart = CoreStart & MetadataContent;
+export interface MetadataStart extends MetadataContent {
+  readonly head: number;
+  /** The hash of the rows, if state hashes are kept. */
+  readonly rows?: StateHash | undefined;
+}
 
-/** The metadata of a store that reads snapshots and logs, which can have tables that its definitions lack. */
+/**
+ * The metadata of a store with snapshots and stored logs. It also has the last position of each event stream and the
+ * rows of tables that the definitions lack, and can be captured, replaced and hashed.
+ */
 export class StoredMetadata extends StoreMetadata {
-  declare readonly hash: StateHashHistory | undefined;
+  /** Undefined if state hashes are not kept. */
+  readonly hash: StateHashHistory | undefined;
+  /** Generated ids that recovery found: the process that wrote them may not know the outcome. */
+  #recovered = new RecentTransactionIds();
+  readonly #forgotten: ((id: RememberedId) => void) | undefined;
+  #streams = new Map<string, number>();
+  /** True if the map was given out by `capture`, and must be copied before it changes. */
+  #sequencesCaptured = false;
+  #streamsCaptured = false;
   #unknown = new UnknownTables();
   #unknownCaptured = false;
   /** The batch that was decoded last of those that changed tables which the definitions lack. */
@@ -34,28 +59,112 @@ export class StoredMetadata extends StoreMetadata {
   streamPrefixes: readonly string[] = [];
   readonly #durable: StoredMetadata | undefined;
 
-  /** @param durable as in `StoreMetadata` */
+  /** @param durable if this includes pending batches: the metadata of the durable ones, which remembers their ids */
   constructor(idWindow: number, hasHash = false, durable?: StoredMetadata) {
-    super(idWindow, hasHash ? new StateHashHistory() : undefined, durable);
+    super(idWindow);
+    const hash = hasHash ? new StateHashHistory() : undefined;
+    this.hash = hash;
     this.#durable = durable;
+    if (hash !== undefined) this.#forgotten = (id) => hash.replace('id', hashedId(id), undefined);
   }
 
-  override reset(start: MetadataStart): void {
+  /** Replaces everything. More ids may be given than are remembered here. */
+  reset({ head, sequences, streams, ids, newest, rows, unknown }: MetadataStart): void {
     this.partial.clear();
-    this.#unknown = start.unknown;
+    this.#unknown = unknown;
     this.#unknownCaptured = true;
-    this.storedProjections = currentProjections(start.sequences);
-    this.#useSettings([...start.sequences].filter(([name]) => name.startsWith(SETTING_PREFIX)));
-    super.reset(start);
+    this.storedProjections = currentProjections(sequences);
+    this.#useSettings([...sequences].filter(([name]) => name.startsWith(SETTING_PREFIX)));
+    this.ids = new RecentTransactionIds(this.#durable === undefined ? ids : []);
+    this.ids.forgetUpTo(head - this.idWindow);
+    this.#recovered = new RecentTransactionIds();
+    this.newest = newest;
+    this.head = head;
+    this.lastValues = new Map(sequences);
+    this.#sequencesCaptured = false;
+    this.#streams = new Map(streams);
+    this.#streamsCaptured = false;
+    if (this.hash === undefined || rows === undefined) return;
+    this.hash.reset(rows);
+    for (const sequence of hashedSequences(sequences)) this.hash.replace('sequence', undefined, sequence);
+    for (const stream of streams) this.hash.replace('stream', undefined, stream);
+    for (const id of this.ids.capture()) this.hash.replace('id', undefined, hashedId(id));
+    this.hash.finishReset(head);
   }
 
-  override revert(batches: readonly AnyBatch[], pending: Iterable<AnyBatch>): void {
-    this.#useSettings(this.#durable!.settings);
-    super.revert(batches, pending);
+  /** The last position of each event stream. */
+  get streams(): ReadonlyMap<string, number> {
+    return this.#streams;
   }
 
-  override setSequence(name: string, last: number): void {
-    super.setSequence(name, last);
+  override find(id: string): RememberedId | undefined {
+    const found = this.ids.get(id) ?? this.#recovered.get(id) ?? this.#durable?.find(id);
+    return found !== undefined && found.offset > this.head - this.idWindow ? found : undefined;
+  }
+
+  /**
+   * Applies the next batch of a log that is being recovered.
+   *
+   * @param head the newest batch of that log
+   * @param hashed the batch for the state hash, with the rows that it replaces as they are in the state
+   */
+  recover(batch: AnyBatch, head: number, hashed?: AnyBatch): void {
+    const { id, offset, at, hasGeneratedId } = batch;
+    if (id !== undefined && hasGeneratedId === true && offset > head - this.idWindow)
+      this.#recovered.add({ id, offset, at });
+    // Skips ids that the window will not include at the end. A state hash needs every state on the way.
+    this.apply(batch, this.hash === undefined ? head : offset, hashed);
+  }
+
+  /**
+   * Applies the next batch.
+   *
+   * @param head the newest batch that will follow, if known: ids that it outdates are skipped
+   * @param hashed as in `recover`
+   */
+  override apply(batch: AnyBatch, head = batch.offset, hashed = batch): void {
+    const { id, offset, at, hasGeneratedId, sequences, events } = batch;
+    if (sequences !== undefined) for (const [name, last] of Object.entries(sequences)) this.setSequence(name, last);
+    if (events.length > 0) this.#applyEvents(events);
+    if (id !== undefined && hasGeneratedId !== true && offset > head - this.idWindow) {
+      const added = { id, offset, at };
+      this.ids.add(added);
+      this.hash?.replace('id', undefined, hashedId(added));
+    }
+    this.newest = batch;
+    this.head = offset;
+    const floor = offset - this.idWindow;
+    this.#recovered.forgetUpTo(floor);
+    this.ids.forgetUpTo(this.#durable === undefined ? floor : Math.max(floor, this.#durable.head), this.#forgotten);
+    this.hash?.apply(hashed);
+  }
+
+  /** Returns to the metadata of the durable batches and of those still pending, after the ones behind were reverted. */
+  revert(batches: readonly AnyBatch[], pending: Iterable<AnyBatch>): void {
+    const durable = this.#durable!;
+    this.#useSettings(durable.settings);
+    if (this.#sequencesCaptured) this.lastValues = new Map(this.lastValues);
+    if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
+    this.#sequencesCaptured = false;
+    this.#streamsCaptured = false;
+    for (const { sequences = {}, events } of batches) {
+      for (const name of Object.keys(sequences)) copyEntry(durable.lastValues, this.lastValues, name);
+      for (const { stream } of events) if (stream !== undefined) copyEntry(durable.#streams, this.#streams, stream);
+    }
+    this.ids = new RecentTransactionIds();
+    this.newest = durable.newest;
+    this.head = durable.head;
+    for (const batch of pending) this.apply(batch);
+  }
+
+  /** Without a batch, only sequences outside the state hash may be set. */
+  setSequence(name: string, last: number): void {
+    if (this.#sequencesCaptured) this.lastValues = new Map(this.lastValues);
+    this.#sequencesCaptured = false;
+    const before = this.lastValues.get(name);
+    if (this.hash !== undefined && isHashedSequence(name))
+      this.hash.replace('sequence', before === undefined ? undefined : [name, before], [name, last]);
+    this.lastValues.set(name, last);
     if (name.startsWith(SETTING_PREFIX)) this.#useSettings([...this.settings, [name, last]]);
   }
 
@@ -64,9 +173,51 @@ export class StoredMetadata extends StoreMetadata {
     this.streamPrefixes = streamPrefixesIn(this.settings);
   }
 
-  override capture(): MetadataContent {
+  #applyEvents(events: AnyBatch['events']): void {
+    for (const { stream, position } of events) if (stream !== undefined) this.advanceStream(stream, position!);
+  }
+
+  /** Records that a stream has an event at a position. */
+  advanceStream(stream: string, position: number): void {
+    if (position <= (this.#streams.get(stream) ?? 0)) return;
+    if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
+    this.#streamsCaptured = false;
+    const before = this.#streams.get(stream);
+    this.hash?.replace('stream', before === undefined ? undefined : [stream, before], [stream, position]);
+    this.#streams.set(stream, position);
+  }
+
+  /**
+   * Erases values from the metadata. @param batch returns a batch without them @param isGone whether a stream or an id
+   * is named after one
+   */
+  erase(batch: (batch: AnyBatch) => AnyBatch, isGone: (name: string) => boolean): void {
+    this.newest = this.newest && batch(this.newest);
+    for (const stream of [...this.#streams].filter(([name]) => isGone(name))) {
+      if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
+      this.#streamsCaptured = false;
+      this.#streams.delete(stream[0]);
+      this.hash?.replace('stream', stream, undefined);
+    }
+    const ids = [...this.ids.capture()];
+    const gone = ids.filter(({ id }) => isGone(id));
+    if (gone.length > 0) this.ids = new RecentTransactionIds(ids.filter(({ id }) => !isGone(id)));
+    for (const id of gone) this.hash?.replace('id', hashedId(id), undefined);
+    this.hash?.forgetPast();
+  }
+
+  /** The current content, in constant time. It stays as it is while this changes. */
+  capture(): MetadataContent {
     this.#unknownCaptured = true;
-    return { ...super.capture(), unknown: this.#unknown };
+    this.#sequencesCaptured = true;
+    this.#streamsCaptured = true;
+    return {
+      sequences: this.lastValues,
+      streams: this.#streams,
+      ids: this.ids.capture(),
+      newest: this.newest,
+      unknown: this.#unknown,
+    };
   }
 
   /** Applies a row change of a table that the definitions lack, unless its batch was applied before. */
@@ -88,4 +239,15 @@ export class StoredMetadata extends StoreMetadata {
     this.#unknownCaptured = false;
     for (const row of rows) this.hash?.replace(tableLabel(table), row, undefined);
   }
+}
+
+function copyEntry<A>(from: ReadonlyMap<string, A>, to: Map<string, A>, name: string): void {
+  const value = from.get(name);
+  if (value === undefined) to.delete(name);
+  else to.set(name, value);
+}
+
+/** What the state hash covers of an id. */
+function hashedId({ id, offset }: RememberedId): unknown {
+  return [id, offset];
 }

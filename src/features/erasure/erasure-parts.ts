@@ -1,4 +1,8 @@
 import type { Erasures } from '../../log/erasures.js';
+import { MemoirError } from '../../platform/errors.js';
+import { tablesOf } from '../../projections/queries/read-set.js';
+import type { StoreParts } from '../../store/store-parts.js';
+import { erasureConflict } from '../../txn/metadata/erases.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ProjectionParts } from '../projections/projections-feature.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
@@ -21,4 +25,16 @@ export type ErasureParts = ProjectionParts &
 /** @throws `DefinitionInvalid` */
 export function erasureSettings({ personalMeta }: { readonly personalMeta?: unknown }): ErasureSettings {
   return { personalMeta: personalRules('personalMeta', personalMeta) ?? [] };
+}
+
+/** Makes an expected query conflict with later erasures, whose batches do not say which rows are gone. */
+export function addErasure({ transactions, pending, committer, retained }: StoreParts): void {
+  const source = { metadata: pending, committer, log: retained };
+  transactions.hooks.checkReads = (reads, since) => {
+    const erased = erasureConflict(source, since, () => tablesOf(reads));
+    if (erased === undefined) return;
+    const { table, offset } = erased;
+    const message = `the expected query reads ${table}, from which batch ${offset} erased values after offset ${since}`;
+    throw new MemoirError('Conflict', `${message}: read again and retry`, { table, offset, requested: since });
+  };
 }

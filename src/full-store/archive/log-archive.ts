@@ -14,6 +14,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { readSnapshotHeader, verifyChecksum } from '../../log/format/snapshot-decoder.js';
 import type { DiskSpace, IndexableLog, IndexedLog } from '../../log/indexed-log.js';
+import { compactedError } from '../../log/position.js';
 import { MemoirError } from '../../platform/errors.js';
 import { slicedPacer, SYNC, type Pacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
@@ -106,8 +107,27 @@ export class LogArchive implements Archive, StoredBatches {
     return this.#decoders.decoders;
   }
 
-  reader(pacer: Pacer): BatchReader {
+  reader(pacer: Pacer): ArchiveReader {
     return new ArchiveReader(this, new EntryCursor(this, pacer));
+  }
+
+  *offsetAt(time: number, pacer: Pacer): Steps<number> {
+    const { log, retained } = this.#parts;
+    const isInMemory = time >= (log.floor > log.head ? log.lastAt : log.timeOf(log.floor));
+    if (isInMemory || retained.retainedFrom === log.floor) return log.offsetAt(time);
+    const floor = retained.floorFor(pacer);
+    const reader = this.reader(pacer);
+    let [low, high] = [floor, log.floor];
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      retained.checkBatch(middle, pacer);
+      const at = middle >= log.floor ? log.timeOf(middle) : yield* reader.timeOf(middle);
+      if (at <= time) low = middle + 1;
+      else high = middle;
+    }
+    // The batch before the floor may be later, too.
+    if (low === floor && floor > 1) throw compactedError(retained, floor - 1, floor);
+    return low - 1;
   }
 
   cursor(): StoredCursor {

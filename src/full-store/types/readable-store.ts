@@ -3,6 +3,7 @@ import type { StreamMethods } from '../../features/events/stream-methods.js';
 import type { Keep } from '../../log/retention-options.js';
 import type { Projection } from '../../features/projections/definition/projection-types.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { Abort } from '../../platform/abort.js';
 import type { MemoirError } from '../../platform/errors.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
@@ -68,6 +69,8 @@ export interface ProjectedStore<S extends Tables> extends ReadableStore<S>, Disp
 /** The reading side of a store: its present state, past states, and changes. */
 export interface ReadableStore<S extends Tables, E extends Events = NoEvents>
   extends CoreReadableStore<S, E>, PastMethods<S, E>, StreamMethods<E>, ConsumeMethod<S, E, Policy> {
+  /** Resolves once a batch has been appended and delivered to subscribers. @throws `WaitAborted`, `StoreClosed` */
+  waitFor(offset: number | Position, options?: { readonly signal?: Abort }): Promise<void>;
   /**
    * Sizes, memory use, and the lag of each subscriber. It is cheap enough to poll: the cost depends only on the number
    * of tables, indexes, pins and subscribers.

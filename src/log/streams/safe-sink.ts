@@ -7,10 +7,12 @@ import type { OnError } from './guarded-subscriber.js';
  * reported and must not affect other subscribers.
  */
 export class SafeSink<A> {
-  readonly #subscriber: Subscriber<A>;
+  readonly #subscriber: Subscriber<never>;
   readonly #onError: OnError;
+  readonly #project: (value: A) => unknown;
 
-  constructor(subscriber: Subscriber<A>, onError: OnError) {
+  constructor(subscriber: Subscriber<never>, onError: OnError, project: (value: A) => unknown = (value) => value) {
+    this.#project = project;
     this.#subscriber = subscriber;
     this.#onError = onError;
   }
@@ -19,9 +21,14 @@ export class SafeSink<A> {
     return this.#subscriber.closed;
   }
 
+  /** A sink that passes the same subscriber what `project` makes of each item. */
+  mapped<B>(project: (value: B) => A): SafeSink<B> {
+    return new SafeSink(this.#subscriber, this.#onError, (value) => this.#project(project(value)));
+  }
+
   next(value: A): void {
     try {
-      this.#subscriber.next(value);
+      this.#subscriber.next(this.#project(value) as never);
     } catch (thrown) {
       this.#onError(thrown);
     }

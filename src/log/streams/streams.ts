@@ -1,13 +1,11 @@
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { Observable } from 'rxjs';
 
-import type { Abort } from '../../platform/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
 import { compileFilter, type AnyFilter, type KnownNames } from './change-filter.js';
 import type { Marker, StoredSource, StreamPlan, StreamSource } from './cursor.js';
 import { Cursor } from './cursor.js';
-import { OffsetWaiters } from './offset-waiters.js';
 import { StreamIterator, type PositionTracker } from './stream-iterator.js';
 import { observeStream } from './stream-observable.js';
 import type { Feed } from '../memory/feed.js';
@@ -70,7 +68,6 @@ export class Streams {
   readonly #subscribers: Subscribers;
   readonly #watch: OnCollected;
   readonly #onError: OnError;
-  readonly #waiters: OffsetWaiters;
   #open = true;
 
   constructor({ log, feed, pin, known, subscribers, watch, onError, development }: StreamParts) {
@@ -82,7 +79,6 @@ export class Streams {
     this.#subscribers = subscribers;
     this.#watch = watch;
     this.#onError = onError;
-    this.#waiters = new OffsetWaiters(log, feed);
   }
 
   changes(options: AnyStreamOptions): Observable<AnyBatch | Marker> {
@@ -111,14 +107,6 @@ export class Streams {
   /** A reader of the batches that the options select. */
   cursor(options: AnyStreamOptions): Cursor {
     return new Cursor(this.#source, this.#plan(options));
-  }
-
-  async waitFor(position: number | Position, signal: Abort | undefined): Promise<void> {
-    const offset = offsetOf(this.#log, position);
-    // Also during the delivery of that batch, which is over before the caller continues.
-    if (this.#log.head >= offset) return;
-    this.checkOpen();
-    await this.#waiters.wait(offset, signal);
   }
 
   get isOpen(): boolean {

@@ -1,7 +1,7 @@
 import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
-import { writeCanonical } from '../../codecs/values/canonical-bytes.js';
+import { writeCanonicalUncached } from '../../codecs/values/canonical-bytes.js';
 import { copyPlain } from '../../codecs/values/plain-data.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
@@ -18,11 +18,11 @@ const NAME = 'inputDigest';
 export function withInputDigest(meta: Meta, input: unknown): Meta {
   const to = new ByteWriter();
   try {
-    writeCanonical(copyPlain(input, 'OptionInvalid'), to);
+    writeCanonicalUncached(copyPlain(input, 'OptionInvalid'), to);
   } catch (error) {
     throw toMemoirError(error, 'input');
   }
-  const digest = crc32c(to.since(0)) & 0xffff;
+  const digest = crc32c(to.bytes, 0, to.at) & 0xffff;
   return { ...meta, [NAME]: digest.toString(16).padStart(4, '0') };
 }
 

@@ -1,231 +1,40 @@
-import { type StateHash } from '../../codecs/values/state-hash.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
-import { hashedSequences, isHashedSequence } from '../../log/format/dependency-sequences.js';
 import { RecentTransactionIds } from './recent-transaction-ids.js';
 
-/** The metadata at one offset. */
-export interface CoreContent {
-  /** The last value of each sequence. */
-  readonly sequences: ReadonlyMap<string, number>;
-  /** The last position of each event stream. */
-  readonly streams: ReadonlyMap<string, number>;
-  /** The remembered ids that callers gave, oldest first. */
-  readonly ids: Iterable<RememberedId>;
-  /** The newest batch, if it is known. */
-  readonly newest: AnyBatch | undefined;
-}
-
-/** The metadata to begin with, for example that of a snapshot. */
-export interface CoreStart extends CoreContent {
-  readonly head: number;
-  /** The hash of the rows, if state hashes are kept. */
-  readonly rows?: StateHash | undefined;
-}
-
-/** Extension point: is told of each change of the state. */
-export interface MetadataHash {
-  /** Starts over with the hash of a state's rows. The rest of the state is added, then `finishReset` is called. */
-  reset(rows: StateHash): void;
-  finishReset(offset: number): void;
-  /** Replaces a value of the state by another; undefined for none. */
-  replace(of: string, before: unknown, after: unknown): void;
-  apply(batch: AnyBatch): void;
-  forgetPast(): void;
-}
-
 /**
- * The state of a store besides its rows: the last value of each sequence, the last position of each event stream, the
- * ids of recent transactions, and the newest batch. All of it follows from the log.
+ * The state of a store besides its rows: the last value of each sequence, the ids of recent transactions, and the
+ * newest batch. All of it follows from the log.
  */
 export class StoreMetadata {
-  readonly #idWindow: number;
-  /** Undefined if state hashes are not kept. */
-  readonly hash: MetadataHash | undefined;
-  readonly #durable: StoreMetadata | undefined;
-  #ids = new RecentTransactionIds();
-  /** Generated ids that recovery found: the process that wrote them may not know the outcome. */
-  #recovered = new RecentTransactionIds();
-  #newest: AnyBatch | undefined;
-  #head = 0;
-  #sequences = new Map<string, number>();
-  readonly #forgotten: ((id: RememberedId) => void) | undefined;
-  #streams = new Map<string, number>();
-  /** True if the map was given out by `capture`, and must be copied before it changes. */
-  #sequencesCaptured = false;
-  #streamsCaptured = false;
+  /** The newest batch, if it is known. */
+  newest: AnyBatch | undefined;
+  protected readonly idWindow: number;
+  protected ids = new RecentTransactionIds();
+  protected lastValues = new Map<string, number>();
+  protected head = 0;
 
-  /**
-   * @param idWindow the number of newest batches whose ids are remembered
-   * @param durable if this includes pending batches: the metadata of the durable ones, which remembers their ids
-   */
-  constructor(idWindow: number, hash?: MetadataHash, durable?: StoreMetadata) {
-    this.#idWindow = idWindow;
-    this.hash = hash;
-    this.#durable = durable;
-    if (hash !== undefined) this.#forgotten = (id) => hash.replace('id', hashedId(id), undefined);
-  }
-
-  /** Replaces everything. More ids may be given than are remembered here. */
-  reset({ head, sequences, streams, ids, newest, rows }: CoreStart): void {
-    this.#ids = new RecentTransactionIds(this.#durable === undefined ? ids : []);
-    this.#ids.forgetUpTo(head - this.#idWindow);
-    this.#recovered = new RecentTransactionIds();
-    this.#newest = newest;
-    this.#head = head;
-    this.#sequences = new Map(sequences);
-    this.#sequencesCaptured = false;
-    this.#streams = new Map(streams);
-    this.#streamsCaptured = false;
-    if (this.hash === undefined || rows === undefined) return;
-    this.hash.reset(rows);
-    for (const sequence of hashedSequences(sequences)) this.hash.replace('sequence', undefined, sequence);
-    for (const stream of streams) this.hash.replace('stream', undefined, stream);
-    for (const id of this.#ids.capture()) this.hash.replace('id', undefined, hashedId(id));
-    this.hash.finishReset(head);
+  /** @param idWindow the number of newest batches whose ids are remembered */
+  constructor(idWindow: number) {
+    this.idWindow = idWindow;
   }
 
   /** The last value of each sequence. */
   get sequences(): ReadonlyMap<string, number> {
-    return this.#sequences;
-  }
-
-  /** The last position of each event stream. */
-  get streams(): ReadonlyMap<string, number> {
-    return this.#streams;
-  }
-
-  protected get head(): number {
-    return this.#head;
-  }
-
-  /** The newest batch, if it is known. */
-  get newest(): AnyBatch | undefined {
-    return this.#newest;
+    return this.lastValues;
   }
 
   /** What is remembered of a transaction id. */
   find(id: string): RememberedId | undefined {
-    const found = this.#ids.get(id) ?? this.#recovered.get(id) ?? this.#durable?.find(id);
-    return found !== undefined && found.offset > this.#head - this.#idWindow ? found : undefined;
+    return this.ids.get(id);
   }
 
-  /**
-   * Applies the next batch of a log that is being recovered.
-   *
-   * @param head the newest batch of that log
-   * @param hashed the batch for the state hash, with the rows that it replaces as they are in the state
-   */
-  recover(batch: AnyBatch, head: number, hashed?: AnyBatch): void {
-    const { id, offset, at, hasGeneratedId } = batch;
-    if (id !== undefined && hasGeneratedId === true && offset > head - this.#idWindow)
-      this.#recovered.add({ id, offset, at });
-    // Skips ids that the window will not include at the end. A state hash needs every state on the way.
-    this.apply(batch, this.hash === undefined ? head : offset, hashed);
+  /** Applies the next batch. */
+  apply(batch: AnyBatch): void {
+    const { id, offset, at, hasGeneratedId, sequences } = batch;
+    if (sequences !== undefined) for (const [name, last] of Object.entries(sequences)) this.lastValues.set(name, last);
+    if (id !== undefined && hasGeneratedId !== true) this.ids.add({ id, offset, at });
+    this.newest = batch;
+    this.head = offset;
+    this.ids.forgetUpTo(offset - this.idWindow);
   }
-
-  /**
-   * Applies the next batch.
-   *
-   * @param head the newest batch that will follow, if known: ids that it outdates are skipped
-   * @param hashed as in `recover`
-   */
-  apply(batch: AnyBatch, head = batch.offset, hashed = batch): void {
-    const { id, offset, at, hasGeneratedId, sequences, events } = batch;
-    if (sequences !== undefined) for (const [name, last] of Object.entries(sequences)) this.setSequence(name, last);
-    if (events.length > 0) this.#applyEvents(events);
-    if (id !== undefined && hasGeneratedId !== true && offset > head - this.#idWindow) {
-      const added = { id, offset, at };
-      this.#ids.add(added);
-      this.hash?.replace('id', undefined, hashedId(added));
-    }
-    this.#newest = batch;
-    this.#head = offset;
-    const floor = offset - this.#idWindow;
-    this.#recovered.forgetUpTo(floor);
-    this.#ids.forgetUpTo(this.#durable === undefined ? floor : Math.max(floor, this.#durable.#head), this.#forgotten);
-    this.hash?.apply(hashed);
-  }
-
-  /** Returns to the metadata of the durable batches and of those still pending, after the ones behind were reverted. */
-  revert(batches: readonly AnyBatch[], pending: Iterable<AnyBatch>): void {
-    const durable = this.#durable!;
-    if (this.#sequencesCaptured) this.#sequences = new Map(this.#sequences);
-    if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
-    this.#sequencesCaptured = false;
-    this.#streamsCaptured = false;
-    for (const { sequences = {}, events } of batches) {
-      for (const name of Object.keys(sequences)) copyEntry(durable.#sequences, this.#sequences, name);
-      for (const { stream } of events) if (stream !== undefined) copyEntry(durable.#streams, this.#streams, stream);
-    }
-    this.#ids = new RecentTransactionIds();
-    this.#newest = durable.#newest;
-    this.#head = durable.#head;
-    for (const batch of pending) this.apply(batch);
-  }
-
-  /** Without a batch, only sequences outside the state hash may be set. */
-  setSequence(name: string, last: number): void {
-    if (this.#sequencesCaptured) this.#sequences = new Map(this.#sequences);
-    this.#sequencesCaptured = false;
-    const before = this.#sequences.get(name);
-    if (this.hash !== undefined && isHashedSequence(name))
-      this.hash.replace('sequence', before === undefined ? undefined : [name, before], [name, last]);
-    this.#sequences.set(name, last);
-  }
-
-  #applyEvents(events: AnyBatch['events']): void {
-    for (const { stream, position } of events) if (stream !== undefined) this.advanceStream(stream, position!);
-  }
-
-  /** Records that a stream has an event at a position. */
-  advanceStream(stream: string, position: number): void {
-    if (position <= (this.#streams.get(stream) ?? 0)) return;
-    if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
-    this.#streamsCaptured = false;
-    const before = this.#streams.get(stream);
-    this.hash?.replace('stream', before === undefined ? undefined : [stream, before], [stream, position]);
-    this.#streams.set(stream, position);
-  }
-
-  /**
-   * Erases values from the metadata. @param batch returns a batch without them @param isGone whether a stream or an id
-   * is named after one
-   */
-  erase(batch: (batch: AnyBatch) => AnyBatch, isGone: (name: string) => boolean): void {
-    this.#newest = this.#newest && batch(this.#newest);
-    for (const stream of [...this.#streams].filter(([name]) => isGone(name))) {
-      if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
-      this.#streamsCaptured = false;
-      this.#streams.delete(stream[0]);
-      this.hash?.replace('stream', stream, undefined);
-    }
-    const ids = [...this.#ids.capture()];
-    const gone = ids.filter(({ id }) => isGone(id));
-    if (gone.length > 0) this.#ids = new RecentTransactionIds(ids.filter(({ id }) => !isGone(id)));
-    for (const id of gone) this.hash?.replace('id', hashedId(id), undefined);
-    this.hash?.forgetPast();
-  }
-
-  /** The current content, in constant time. It stays as it is while this changes. */
-  capture(): CoreContent {
-    this.#sequencesCaptured = true;
-    this.#streamsCaptured = true;
-    return {
-      sequences: this.#sequences,
-      streams: this.#streams,
-      ids: this.#ids.capture(),
-      newest: this.#newest,
-    };
-  }
-}
-
-function copyEntry<A>(from: ReadonlyMap<string, A>, to: Map<string, A>, name: string): void {
-  const value = from.get(name);
-  if (value === undefined) to.delete(name);
-  else to.set(name, value);
-}
-
-/** What the state hash covers of an id. */
-function hashedId({ id, offset }: RememberedId): unknown {
-  return [id, offset];
 }

@@ -49,6 +49,8 @@ export interface LiveParts {
 }
 
 export interface LiveOptions {
+  /** True to emit each result with its offset. */
+  readonly stamped?: boolean;
   readonly equal?: Equality<never>;
   readonly label?: string;
 }
@@ -87,9 +89,10 @@ export class LiveQueries implements Listener {
     throw new MemoirError('UntrackedRead', 'a live query can read only its own view: other reads are not tracked');
   }
 
-  observe(query: Query, { equal = equalPlain, label = 'live()' }: LiveOptions): Observable<Stamped<unknown>> {
+  observe(query: Query, { stamped, equal = equalPlain, label = 'live()' }: LiveOptions): Observable<unknown> {
     const { feed, subscribers, onError } = this.#parts;
-    return new GuardedObservable<Stamped<unknown>>(onError, (sink) => {
+    return new GuardedObservable<unknown>(onError, (results) => {
+      const sink = stamped === true ? results : results.mapped(({ value }: Stamped<unknown>) => value);
       const Class = query[MAINTAINER];
       if (Class !== undefined) return this.#maintain(this.#maintainerOf(Class), query, sink, { equal, label });
       const live = new LiveQuery(query, equal, sink, this.#subscribed++);
@@ -109,7 +112,7 @@ export class LiveQueries implements Listener {
     maintainer: Maintainer,
     query: Query,
     sink: SafeSink<Stamped<unknown>>,
-    { equal, label }: Required<LiveOptions>,
+    { equal, label }: Required<Omit<LiveOptions, 'stamped'>>,
   ): () => void {
     const { feed, log, subscribers } = this.#parts;
     const { head } = log;
