@@ -5,6 +5,8 @@ export type { ConditionData, QueryData, SelectionData, ValueData } from './query
 export type { Operators, Param } from './query/language/option-types.js';
 export type { StatedRelation, StatedRelations } from './query/language/schema-types.js';
 export type { QueryLimits } from './query/language/to-data.js';
+export { changesOf } from './query/live/changes-of.js';
+export { applyChanges, type ResultChanges, type ResultRow } from './query/live/result-changes.js';
 
 // For other query languages, such as SQL.
 export type { Condition } from './query/checked-query.js';

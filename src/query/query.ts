@@ -6,6 +6,8 @@ import { Run } from './engine/run.js';
 import { compileResult, compileRows } from './engine/selection.js';
 import { cursorAfter, readCursor } from './language/cursor.js';
 import { invalidQuery } from './language/errors.js';
+import { liveMembers } from './live/live-maintainer.js';
+import { resultObserver } from './live/observers.js';
 import type { QueryData } from './query-data.js';
 
 /** One page of the result of a query. The last page has no `next`. */
@@ -61,7 +63,8 @@ export function createQuery(selection: Selection, data: unknown): Query {
     return found.length > limit ? { rows, next: cursorAfter(order, found[limit - 1]) } : { rows };
   }
   selections.set(query, selection);
-  return Object.assign(query, dataMembers(data), {
+  const members = dataMembers(data);
+  return Object.assign(query, members, liveMembers({ key: members.key, selection, observe: resultObserver }), {
     page,
     explain: (view: object) => explain(view, selection).join('\n'),
   });

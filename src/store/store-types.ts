@@ -91,7 +91,8 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
   /** The present result of a query, and the position from which to follow changes without a gap. */
   snapshotThenFollow<A>(query: (view: View<S>) => A): { readonly value: A; readonly next: Position };
   /**
-   * Emits the result of a query, and each new result that differs. The query reruns only when data it read has changed.
+   * Emits the result of a query, and each new result that differs. A function reruns only when data it read has
+   * changed; a query of `memoir/query` is updated from the changed rows.
    */
   live<A>(
     query: (view: View<S>) => A,

@@ -14,6 +14,7 @@ import { history } from './features/history.js';
 import { ids } from './features/ids.js';
 import { indexes } from './features/indexes.js';
 import { limits } from './features/limits.js';
+import { liveDeltas } from './features/live-deltas.js';
 import { liveQueries } from './features/live-queries.js';
 import { migrations } from './features/migrations.js';
 import { modifyingCaller } from './features/modifying-caller.js';
@@ -53,6 +54,7 @@ export const features = [
   followingProjections,
   effects,
   liveQueries,
+  liveDeltas,
   consumers,
   namedConsumers,
   addedTables,

@@ -21,3 +21,6 @@ export function resultsOf<A>(query: Observable<A>): unknown[] {
   });
   return results;
 }
+
+/** The same for a live query that neither fails nor completes. */
+export const valuesOf = <A>(query: Observable<A>): A[] => resultsOf(query) as A[];

@@ -10,7 +10,7 @@ import type { Engine } from '../tables/engine.js';
 import type { Retention } from '../history/retention.js';
 import type { TrackedView } from './live/live-queries.js';
 import type { ReadSet } from './read-set.js';
-import { PinnedView, type PinnedState, type ViewFacade } from './view.js';
+import { PinnedView, ViewFacade, type PinnedState } from './view.js';
 
 export interface ViewFactoryParts {
   readonly engine: Engine;
@@ -34,6 +34,8 @@ export class ViewFactory implements Listener {
   olderState: ((offset: number, pacer: Pacer) => Steps<PinnedState>) | undefined;
   /** Extension point: gives a new view its check, which throws if a table is not up to date at an offset. */
   tableCheck: (() => (table: string, offset: number) => void) | undefined;
+  /** The class of views that hand out rows as they are stored, also in development. */
+  #Unprotected: typeof ViewFacade | undefined;
   #now: { readonly view: PinnedView; readonly facade: ViewFacade } | undefined;
 
   constructor(parts: ViewFactoryParts) {
@@ -52,7 +54,7 @@ export class ViewFactory implements Listener {
 
   /** Call when the state has been replaced, or a table added. */
   reset(): void {
-    this.#now = undefined;
+    this.#now = this.#Unprotected = undefined;
     this.#keepShapes();
   }
 
@@ -116,12 +118,14 @@ export class ViewFactory implements Listener {
     return this.#tracked(this.#viewOn(state, reads));
   }
 
-  /** A view that needs no closing, for reads that end before history is removed. Undefined if it is not in memory. */
+  /** See `MaintainerHost.viewAt`. */
   unpinnedAt(offset: number): ViewFacade | undefined {
     const { engine, retention } = this.#parts;
     if (offset < retention.oldestInMemory) return undefined;
     const version = retention.versions.at(offset);
-    return this.#facadeOf(this.#viewOn({ version, offset, tables: engine.tables, release: keepPinned }));
+    this.#Unprotected ??= ViewFacade.withTables([...engine.tables.keys()]);
+    const view = this.#viewOn({ version, offset, tables: engine.tables, release: keepPinned });
+    return this.#facadeOf(view, this.#Unprotected);
   }
 
   #tracked(view: PinnedView): TrackedView {
@@ -135,9 +139,9 @@ export class ViewFactory implements Listener {
     this.shapes = [new classes.View(view), scans, scans.map((scan) => scan[Symbol.iterator]())];
   }
 
-  #facadeOf(view: PinnedView): ViewFacade {
+  #facadeOf(view: PinnedView, View = this.#parts.classes.View): ViewFacade {
     view.checkTable = this.tableCheck?.();
-    return new this.#parts.classes.View(view);
+    return new View(view);
   }
 
   #viewOn(state: PinnedState, reads?: ReadSet): PinnedView {

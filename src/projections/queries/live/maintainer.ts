@@ -33,8 +33,8 @@ export interface MaintainerHost {
   /** True if results must be protected from changes by subscribers. */
   readonly development: boolean;
   /**
-   * A view that pins nothing, so it is valid only until a subscriber is called. Undefined if the state is not in memory
-   * or has erased values; that of the head always is available.
+   * A view that pins nothing, so it is valid only until a subscriber is called. Its rows are not protected. Undefined
+   * if the state is not in memory or has erased values, which is never so at the head.
    */
   viewAt(offset: number): ViewFacade | undefined;
   /** Counts a run or an update of a query, for `stats`. */

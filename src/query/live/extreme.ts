@@ -1,0 +1,63 @@
+import { compareValues, type Comparator } from '../engine/values.js';
+import { positionOf } from './sorted.js';
+
+/** How many different values are kept at first, and the factor by which that grows when all of them have left. */
+const CAPACITY = 16;
+const GROWTH = 4;
+
+const descending: Comparator = (a, b) => compareValues(b, a);
+
+/** The minimum or maximum of a group whose rows come and go. It counts only the values that are next in line. */
+export class Extreme {
+  readonly #compare: Comparator;
+  /** The best different values in order, and how many rows have each. */
+  #values: unknown[] = [];
+  #counts: number[] = [];
+  #capacity = CAPACITY;
+  /** True if the group has no other values. */
+  #isComplete = true;
+
+  constructor(kind: 'min' | 'max') {
+    this.#compare = kind === 'min' ? compareValues : descending;
+  }
+
+  /** True if the result is unknown until `refill` is called. */
+  get isDrained(): boolean {
+    return !this.#isComplete && this.#values.length === 0;
+  }
+
+  add(value: unknown, sign: 1 | -1): void {
+    const [values, counts] = [this.#values, this.#counts];
+    if (value === null) return;
+    if (!this.#isComplete && (values.length === 0 || this.#compare(value, values.at(-1)) > 0)) return;
+    const at = positionOf(values, value, this.#compare);
+    if (at === values.length || this.#compare(values[at], value) !== 0) {
+      values.splice(at, 0, value);
+      counts.splice(at, 0, 0);
+    }
+    if ((counts[at]! += sign) === 0) {
+      values.splice(at, 1);
+      counts.splice(at, 1);
+    }
+    this.#trim();
+  }
+
+  /** Starts again from the values of all rows, and keeps more of them, so that this becomes ever rarer. */
+  refill(all: readonly unknown[]): void {
+    [this.#values, this.#counts, this.#isComplete] = [[], [], true];
+    this.#capacity *= GROWTH;
+    // In this order, each value is appended or ignored.
+    for (const value of all.toSorted(this.#compare)) this.add(value, 1);
+  }
+
+  result(): unknown {
+    return this.#values[0] ?? null;
+  }
+
+  #trim(): void {
+    if (this.#values.length <= this.#capacity) return;
+    this.#values.pop();
+    this.#counts.pop();
+    this.#isComplete = false;
+  }
+}

@@ -1,0 +1,32 @@
+import type { Comparator } from '../engine/values.js';
+
+/** With more changes than this, one pass over a list is faster than moving its tail for each of them. */
+const SPLICES_MAX = 100;
+
+/** The position of the first item that is not less than the given one. */
+export function positionOf<A>(list: readonly A[], item: A, compare: Comparator<A>): number {
+  let [low, high] = [0, list.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compare(list[middle]!, item) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Removes items from a sorted list that has them, and no equal ones. Returns the list, or a new one. */
+export function removeSorted<A>(list: A[], items: readonly A[], compare: Comparator<A>): A[] {
+  if (items.length > SPLICES_MAX) {
+    const removed = new Set(items);
+    return list.filter((item) => !removed.has(item));
+  }
+  for (const item of items) list.splice(positionOf(list, item, compare), 1);
+  return list;
+}
+
+/** Inserts items into a sorted list. Returns the list, or a new one. */
+export function insertSorted<A>(list: A[], items: readonly A[], compare: Comparator<A>): A[] {
+  if (items.length > SPLICES_MAX) return list.concat(items).sort(compare);
+  for (const item of items) list.splice(positionOf(list, item, compare), 0, item);
+  return list;
+}
