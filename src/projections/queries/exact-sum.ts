@@ -1,13 +1,13 @@
-import * as t from 'io-ts';
-
 /** Numbers with an exact sum, in ascending order of magnitude, and how often NaN, Infinity and −Infinity were added. */
-const Parts = t.strict({ parts: t.readonlyArray(t.number), nan: t.number, up: t.number, down: t.number });
-type Parts = t.TypeOf<typeof Parts>;
-
-export const Sum = t.union([t.number, Parts]);
+interface Parts {
+  readonly parts: readonly number[];
+  readonly nan: number;
+  readonly up: number;
+  readonly down: number;
+}
 
 /** An exact sum, from which values can be subtracted again in any order. It is nearly always a plain number. */
-export type Sum = t.TypeOf<typeof Sum>;
+export type Sum = number | Parts;
 
 /** Adds a value to a sum, or subtracts it. */
 export function addTo(sum: Sum, value: number, sign: 1 | -1): Sum {

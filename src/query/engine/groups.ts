@@ -1,7 +1,8 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { Key } from '../../codecs/keys/key.js';
 import { addTo, totalOf, type Sum } from '../../projections/queries/exact-sum.js';
 import type { Column, Grouping, MeasureKind } from '../checked-query.js';
-import { compileRead } from './read.js';
+import { compileRead, type FindRows } from './read.js';
 import { compileLink, type Run } from './run.js';
 import { compareValues, compilePath, idOf } from './values.js';
 
@@ -92,11 +93,11 @@ interface Group {
   readonly accumulators: readonly Accumulator[];
 }
 
-/** Compiles the step from rows to the rows of their groups, in any order and without `having`. */
-export function compileGroups(grouping: Grouping): (rows: readonly Row[], run: Run) => Row[] {
+/** Compiles the rows of the groups of the rows that `find` returns, in any order and without `having`. */
+export function compileGroups(grouping: Grouping, find: FindRows): (run: Run, lookup?: Key) => Row[] {
   const keys = grouping.keys.map(({ column }) => compileColumn(column));
   const measured = grouping.measures.map(({ column }) => compileColumn(column));
-  return (rows, run) => {
+  return (run, lookup) => {
     const groups: Group[] = [];
     const add = (row?: Row): Group => {
       const accumulators = grouping.measures.map(({ kind }) => accumulator(kind));
@@ -104,7 +105,7 @@ export function compileGroups(grouping: Grouping): (rows: readonly Row[], run: R
     };
     // A map for each key, whose values are the maps of the next key, or groups.
     const root = keys.length === 0 ? add() : new Map<unknown, unknown>();
-    for (const row of rows) {
+    find(run, lookup, undefined, Infinity, (row) => {
       let node: unknown = root;
       for (let i = 0; i < keys.length; i++) {
         const map = node as Map<unknown, unknown>;
@@ -114,7 +115,7 @@ export function compileGroups(grouping: Grouping): (rows: readonly Row[], run: R
       }
       const { accumulators } = node as Group;
       for (let i = 0; i < measured.length; i++) accumulators[i]!.add(measured[i]!(row, run), 1);
-    }
+    });
     return groups.map(({ key, accumulators }) =>
       groupRow(
         grouping,

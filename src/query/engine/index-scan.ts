@@ -36,34 +36,55 @@ export function isRequired({ shape }: TableDefinition, name: string | undefined,
   });
 }
 
-/** Plans a scan of one index. Undefined if the index may lack rows of the read, or does not begin with its key. */
-export function planScan(
-  index: TableStatistics['indexes'][number],
-  read: Read,
-  table: TableStatistics,
-): IndexScan | undefined {
-  const { name, kind, named, unique, fold } = index.plan;
-  const leaves = leavesByField(index.plan, read, table.definition);
+type Scan = Omit<IndexScan, 'rows' | 'cost'>;
+
+/** The scans that can serve a read depend only on the indexes, so they are found once. Their sizes are not kept. */
+const known = new WeakMap<Read, WeakMap<object, readonly (Scan | undefined)[]>>();
+
+/** Plans a scan of each index that can serve a read. */
+export function planScans(read: Read, table: TableStatistics): IndexScan[] {
+  const { indexes, definition } = table;
+  const byIndexes = known.get(read) ?? new WeakMap<object, readonly (Scan | undefined)[]>();
+  const scans = byIndexes.get(indexes) ?? indexes.map(({ plan }) => scanOf(plan, read, definition));
+  known.set(read, byIndexes.set(indexes, scans));
+  const plans: IndexScan[] = [];
+  scans.forEach((scan, i) => {
+    if (scan === undefined) return;
+    const { kind, index, prefixes, bounds, isUnique, reverse, sorted } = scan;
+    let rows = 0;
+    for (const prefix of prefixes) {
+      if (isUnique) rows++;
+      // The key is not known yet: assume that its first part leaves a hundredth, and each further one a fifth.
+      else if (read.key.length > 0) rows += table.rows / 20 / 5 ** prefix.length + 1;
+      else if (prefix.length + Object.keys(bounds).length === 0) rows = table.rows;
+      else rows += table.entries(indexes[i]!, rangeOf(keyFor(prefix, []), bounds));
+    }
+    const cost = rows + SEEK_COST * prefixes.length;
+    plans.push({ kind, index, prefixes, bounds, isUnique, reverse, sorted, rows, cost });
+  });
+  return plans;
+}
+
+/** Undefined if the index may lack rows of the read, or does not begin with its key. */
+function scanOf(index: IndexDefinition, read: Read, table: TableDefinition): Scan | undefined {
+  const { name, kind, named, unique, fold } = index;
+  const leaves = leavesByField(index, read, table);
   if (leaves === undefined) return undefined;
   const isLower = fold('A') !== 'A';
   const isEach = kind === 'each';
   const usable = (field: string | undefined): readonly Leaf[] =>
     leaves(field).filter((one) => (isLower ? one.kind === 'in' || one.kind === 'startsWith' : !one.ignoreCase));
   const keyFields = isLower || isEach ? [] : read.key;
-  const { prefixes, length } = prefixesOf(index.plan, keyFields, usable);
+  const { prefixes, length } = prefixesOf(index, keyFields, usable);
   if (!read.key.every((field, at) => named.slice(0, length).includes(field) && keyFields.indexOf(field) === at))
     return undefined;
   // Entries with equal keys are in the order of the primary key.
-  const parts = [...named, ...(isLower || kind === 'primaryKey' ? [] : table.definition.primaryKey)];
+  const parts = [...named, ...(isLower || kind === 'primaryKey' ? [] : table.primaryKey)];
   const isUnique = unique && length === named.length;
   const bounds = boundsOf(isUnique || (isEach && length > 0) || length === parts.length ? [] : usable(parts[length]));
-  let rows = 0;
-  if (isUnique) rows = prefixes.length;
-  else if (read.key.length > 0) rows = (prefixes.length * Math.max(table.rows, 1e5)) / 100 / 5 ** (length - 1);
-  else for (const prefix of prefixes) rows += table.entries(index, rangeOf(keyFor(prefix, []), bounds));
+
   const order = orderOf(read, isLower ? [] : isEach ? [undefined, ...parts.slice(1)] : parts, length);
-  const cost = rows + SEEK_COST * prefixes.length;
-  return { kind: 'scan', index: name, prefixes, bounds, isUnique, ...order, rows, cost };
+  return { kind: 'scan', index: name, prefixes, bounds, isUnique, ...order };
 }
 
 /** The conditions on each field of an index. Undefined if they do not rule out the rows that the index lacks. */
@@ -145,6 +166,6 @@ export function keyFor(prefix: readonly PrefixPart[], key: Key): KeyPart[] {
 
 export function rangeOf(prefix: Key, bounds: IndexScan['bounds']): Record<string, unknown> {
   const range: Record<string, unknown> = { prefix, [WITH_PRIMARY_KEY]: true };
-  for (const [kind, value] of Object.entries(bounds)) range[kind] = [...prefix, value];
+  for (const kind in bounds) range[kind] = [...prefix, bounds[kind as 'gt']];
   return range;
 }

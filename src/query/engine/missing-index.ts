@@ -31,7 +31,8 @@ export function missingIndex(read: Read, plan: Plan, { definition, indexes }: Ta
     const parts = [...named, ...primaryKey];
     const isWhole = !partial && (!sparse || named.every((one) => fields.includes(one) || isRequired(definition, one)));
     const fits = fields.every((field, i) => (i < equal.size ? equal.has(named[i]!) : parts[i] === field));
-    return (kind === 'on' || kind === 'primaryKey') && isWhole && fits && fold('A') === 'A';
+    const hasCase = fold('A') === 'A' || next.length + read.key.length === 0;
+    return (kind === 'on' || kind === 'primaryKey') && isWhole && fits && hasCase;
   });
   const options = (names: readonly string[]): string =>
     names.every((name) => isRequired(definition, name)) ? '' : ', sparse: true';

@@ -1,7 +1,7 @@
 import type { TableStatistics } from '../../projections/queries/statistics.js';
 import { ALWAYS, type Condition, type Link } from '../checked-query.js';
 import { conjunctsOf } from './condition.js';
-import { planScan } from './index-scan.js';
+import { planScans } from './index-scan.js';
 import type { Plan, Read } from './plan-types.js';
 import { readerOf } from './run.js';
 
@@ -25,8 +25,9 @@ const SELECTIVITY = 0.1;
  */
 export function planRead(view: object, read: Read): Plan {
   const table = readerOf(view, read.table).statistics;
-  const plans: Plan[] = table.indexes.flatMap((index) => planScan(index, read, table) ?? []);
-  if (read.key.length === 0) plans.push(...conjunctsOf(read.where).flatMap((one) => planPart(view, read, one, table)));
+  const plans: Plan[] = planScans(read, table);
+  if (read.key.length === 0)
+    for (const part of conjunctsOf(read.where)) plans.push(...planPart(view, read, part, table));
   if (plans.length === 0) return { kind: 'hash', cost: table.rows, rows: table.rows * SELECTIVITY };
   const matches = plans.reduce((fewest, { rows }) => Math.min(fewest, rows), Infinity);
   const costs = plans.map((plan) => costOf(plan, read, matches));
@@ -48,15 +49,15 @@ function costOf(plan: Plan, { order = [], limit = Infinity }: Read, matches: num
 }
 
 /** The plan that starts from one part of the condition, if that is an `or` or a `has`. */
-function planPart(view: object, read: Read, part: Condition, table: TableStatistics): Plan | [] {
+function planPart(view: object, read: Read, part: Condition, table: TableStatistics): Plan[] {
   if (part.kind === 'has') return planJoin(view, read, part.link, table);
   if (part.kind !== 'or') return [];
   const of = part.of.map((where) => planRead(view, { table: read.table, where, key: [] }));
   const total = (name: 'cost' | 'rows'): number => of.reduce((sum, plan) => sum + plan[name], 0);
-  return { kind: 'union', of, cost: total('cost') + total('rows'), rows: total('rows') };
+  return [{ kind: 'union', of, cost: total('cost') + total('rows'), rows: total('rows') }];
 }
 
-function planJoin(view: object, read: Read, link: Link, table: TableStatistics): Plan | [] {
+function planJoin(view: object, read: Read, link: Link, table: TableStatistics): Plan[] {
   const lookup = planRead(view, { table: read.table, where: ALWAYS, key: link.from });
   if (lookup.kind !== 'scan') return [];
   const related = planRead(view, { table: link.table, where: link.where, key: [] });
@@ -64,5 +65,5 @@ function planJoin(view: object, read: Read, link: Link, table: TableStatistics):
   const isFiltered = related.rows >= relatedRows && conjunctsOf(link.where).length > 0;
   const keys = related.rows * (isFiltered ? SELECTIVITY : 1);
   const rows = keys * (lookup.isUnique ? 1 : Math.max(1, table.rows / Math.max(relatedRows, 1)));
-  return { kind: 'join', link, lookup, cost: related.cost + 2 * keys + rows, rows };
+  return [{ kind: 'join', link, lookup, cost: related.cost + 2 * keys + rows, rows }];
 }

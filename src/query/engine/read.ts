@@ -1,4 +1,5 @@
 import { MemoirError } from '../../platform/errors.js';
+import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { isKeyPart, type Key, type KeyPart } from '../../codecs/keys/key.js';
 import type { TableStatistics } from '../../projections/queries/statistics.js';
@@ -10,7 +11,7 @@ import { missingIndex } from './missing-index.js';
 import type { IndexScan, Plan, Read } from './plan-types.js';
 import { planRead } from './planner.js';
 import { compileLink, readerOf, type Run } from './run.js';
-import { compareValues, compileAfter, compileKey, compileOrder, firstRows, idOfAll } from './values.js';
+import { compareValues, compileAfter, compileKey, compileOrder, firstRows, idOfAll, isJoinable } from './values.js';
 
 /**
  * Returns the rows of a read, as they are stored.
@@ -18,8 +19,15 @@ import { compareValues, compileAfter, compileKey, compileOrder, firstRows, idOfA
  * @param key the values of the read's `key`; without them, or with a null, a read that has a key finds no rows
  * @param after values of the read's `order`, after which the rows begin
  * @param limit replaces the read's own
+ * @param visit gets each row instead, which spares a second pass; only for a read without order and limit
  */
-export type FindRows = (run: Run, key?: Key, after?: readonly unknown[], limit?: number) => readonly Row[];
+export type FindRows = (
+  run: Run,
+  key?: Key,
+  after?: readonly unknown[],
+  limit?: number,
+  visit?: (row: Row) => void,
+) => readonly Row[];
 
 /** A read in one run. */
 interface Planned {
@@ -34,14 +42,24 @@ interface Request {
   readonly key: Key;
   readonly after: readonly unknown[] | undefined;
   readonly limit: number;
+  readonly visit: ((row: Row) => void) | undefined;
 }
 
 /** Compiles a condition that may ask for related rows. */
 export function compileTest(condition: Condition): Test<Run> {
-  return compileCondition(condition, (link) => {
+  return compileCondition(condition, compileHas);
+}
+
+/** A hash or a join compiles a condition again. With a test of its own, each nested `has` would double the work. */
+const hasTests = new WeakMap<Link, Test<Run>>();
+
+function compileHas(link: Link): Test<Run> {
+  let test = hasTests.get(link);
+  if (test === undefined) {
     const find = compileRead(firstOf(link));
-    return compileLink(link, (run, key) => find(run, key).length > 0);
-  });
+    hasTests.set(link, (test = compileLink(link, (run, key) => find(run, key).length > 0)));
+  }
+  return test;
 }
 
 /** The read that tells whether a link leads to a row. */
@@ -66,9 +84,9 @@ export function firstOf({ table, where, key }: Link): Read {
  */
 export function compileRead(read: Read): FindRows {
   const executor = new Executor(read);
-  return (run, key = [], after, limit = read.limit ?? Infinity) => {
-    const matchesNothing = key.length < read.key.length || key.some((part) => part === null || !isKeyPart(part));
-    return limit === 0 || matchesNothing ? [] : executor.find({ run, key, after, limit });
+  return (run, key = [], after, limit = read.limit ?? Infinity, visit) => {
+    const matchesNothing = key.length < read.key.length || !key.every(isJoinable);
+    return limit === 0 || matchesNothing ? [] : executor.find({ run, key, after, limit, visit });
   };
 }
 
@@ -78,8 +96,6 @@ class Executor {
   readonly #test: Test<Run>;
   readonly #compare;
   readonly #isAfter;
-  /** The plans of lookups depend on the indexes only, so they outlast a run. */
-  readonly #lookups = new WeakMap<object, Plan>();
 
   constructor(read: Read) {
     this.#read = read;
@@ -93,6 +109,11 @@ class Executor {
     const { run, limit } = request;
     const planned = run.once(this, this.#plan);
     const { plan } = planned;
+    // Following a reference is the most frequent read by far.
+    if (plan.kind === 'scan' && plan.isUnique && plan.prefixes.length === 1 && !request.after && !request.visit) {
+      const row = lookUp(plan, planned, keyFor(plan.prefixes[0]!, request.key));
+      return row !== undefined && this.#test(row, run) ? [row] : [];
+    }
     const ranges = this.#ranges(plan, planned, request);
     const found = this.#filter(ranges, planned, request);
     const isEachSorted = plan.kind === 'scan' && plan.sorted.length === this.#order.length;
@@ -105,14 +126,11 @@ class Executor {
 
   readonly #plan = ({ view }: Run): Planned => {
     const reader = readerOf(view, this.#read.table);
-    const table = reader.statistics;
-    const plan = this.#lookups.get(table.indexes) ?? planRead(view, this.#read);
-    if (this.#read.key.length > 0) this.#lookups.set(table.indexes, plan);
-    return { reader, table, plan };
+    return { reader, table: reader.statistics, plan: planRead(view, this.#read) };
   };
 
   /** The rows that meet the condition: of each sorted range, only those that can be within the limit. */
-  #filter(ranges: readonly Iterable<Row>[], planned: Planned, { run, after, limit }: Request): Row[] {
+  #filter(ranges: readonly Iterable<Row>[], planned: Planned, { run, after, limit, visit }: Request): Row[] {
     const { plan, table } = planned;
     const [test, terms] = [this.#test, this.#order.length];
     const sorted = plan.kind === 'scan' ? plan.sorted.length : 0;
@@ -132,7 +150,8 @@ class Executor {
         }
         rejected = 0;
         seen?.add(row);
-        if (found.push(row) >= full && sorted === terms) break;
+        if (visit !== undefined) visit(row);
+        else if (found.push(row) >= full && sorted === terms) break;
       }
     }
     return found;
@@ -142,7 +161,7 @@ class Executor {
     const { run, key } = request;
     switch (plan.kind) {
       case 'scan':
-        return plan.prefixes.map((prefix) => this.#scan(plan, planned.reader, keyFor(prefix, key), request));
+        return plan.prefixes.map((prefix) => this.#scan(plan, planned, keyFor(prefix, key), request));
       case 'union':
         return plan.of.flatMap((branch) => this.#ranges(branch, planned, request));
       case 'join': {
@@ -164,10 +183,10 @@ class Executor {
     return byKey;
   }
 
-  #scan(plan: IndexScan, reader: UntypedTableReader, prefix: KeyPart[], { after }: Request): Iterable<Row> {
+  #scan(plan: IndexScan, planned: Planned, prefix: KeyPart[], { after }: Request): Iterable<Row> {
     const { index, bounds, isUnique, reverse, sorted } = plan;
     if (isUnique) {
-      const row = reader.find(index, ...prefix);
+      const row = lookUp(plan, planned, prefix);
       return row === undefined ? [] : [row];
     }
     const range = rangeOf(prefix, bounds);
@@ -178,7 +197,7 @@ class Executor {
       range[reverse ? 'lt' : 'gt'] = undefined;
       range[reverse ? 'lte' : 'gte'] = start;
     }
-    return reader.scan(index, range);
+    return planned.reader.scan(index, range);
   }
 
   #refused({ plan, table: statistics }: Planned, action: string): MemoirError {
@@ -189,6 +208,10 @@ class Executor {
     const message = `${table}: the query ${action} more than ${limit} rows (strict.filterRows). ${advice}`;
     return new MemoirError('FilterRefused', message, { table, limit });
   }
+}
+
+function lookUp({ index }: IndexScan, { reader, table }: Planned, key: Key): Row | undefined {
+  return index === PRIMARY ? reader.get(table.definition.bare ? key[0] : key) : reader.find(index, ...key);
 }
 
 /** Reads a source once, and groups its rows by the fields of its key. */

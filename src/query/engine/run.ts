@@ -2,7 +2,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { KeyPart } from '../../codecs/keys/key.js';
 import type { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import type { Link } from '../checked-query.js';
-import { compileKey, idOfAll } from './values.js';
+import { compileKey, compilePath, idOf, idOfAll } from './values.js';
 
 /**
  * The reads of one state. It remembers the results of lookups, so create a new one after each write.
@@ -49,13 +49,12 @@ export function compileLink<A>(
   { from }: Link,
   find: (run: Run, key: readonly KeyPart[] | undefined) => A,
 ): (row: unknown, run: Run) => A {
-  const keyOf = compileKey(from);
+  const [keyOf, first] = [compileKey(from), compilePath(from.slice(0, 1))];
   return (row, run) => {
-    const key = keyOf(row);
     const known = run.once(keyOf, newMap<A>);
-    const id = key && idOfAll(key);
+    const id = from.length === 1 ? idOf(first(row)) : idOfAll(keyOf(row) ?? []);
     let found = known.get(id);
-    if (found === undefined) known.set(id, (found = find(run, key)));
+    if (found === undefined) known.set(id, (found = find(run, keyOf(row))));
     return found;
   };
 }

@@ -20,10 +20,10 @@ export function compileRows(selection: Selection): FindRows {
   const { group, order } = selection;
   const find = compileRead(readOf(selection));
   if (group === undefined) return find;
-  const [groupsOf, having] = [compileGroups(group), compileCondition(group.having)];
+  const [groupsOf, having] = [compileGroups(group, find), compileCondition(group.having)];
   const [compare, isAfter] = [compileOrder(order), compileAfter(order)];
   return (run, key, after, limit = selection.limit) => {
-    const groups = groupsOf(find(run, key), run);
+    const groups = groupsOf(run, key);
     const kept = groups.filter((row) => having(row) && (after === undefined || isAfter(row, after)));
     return firstRows(kept, compare, limit);
   };
@@ -56,7 +56,8 @@ export function compileResult(selection: Selection): (row: Row, run: Run) => Row
 export function compileSelection(selection: Selection): (run: Run, key?: Key) => unknown {
   const [find, resultOf] = [compileRows(selection), compileResult(selection)];
   return (run, key) => {
-    const results = find(run, key, selection.after).map((row) => resultOf(row, run));
-    return selection.one ? (results[0] ?? null) : results;
+    const rows = find(run, key, selection.after);
+    if (!selection.one) return rows.map((row) => resultOf(row, run));
+    return rows.length === 0 ? null : resultOf(rows[0]!, run);
   };
 }

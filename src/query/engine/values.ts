@@ -1,3 +1,4 @@
+import { generateShared } from '../../platform/generated-code.js';
 import { compareParts, compareStrings, isKeyPart, type KeyPart } from '../../codecs/keys/key.js';
 import { plainToJson } from '../../codecs/values/plain-json.js';
 import type { OrderTerm, Path } from '../checked-query.js';
@@ -61,9 +62,10 @@ export function idOfAll(values: readonly unknown[]): unknown {
 /** Compiles a path. Inherited properties, and those of arrays, Dates and bytes, are missing. */
 export function compilePath(path: Path): (row: unknown) => unknown {
   const [first = ''] = path;
-  if (path.length === 1 && !(first in Object.prototype) && first !== 'length')
-    return (row) => (row as Fields | null | undefined)?.[first];
-  return (row) => path.reduce(fieldOf, row);
+  if (path.length !== 1 || first in Object.prototype || first === 'length') return (row) => path.reduce(fieldOf, row);
+  // V8 optimises a function of its own for each name, which halves the time of a scan.
+  const generated = generateShared<(row: unknown) => unknown>(`(row) => row?.[${JSON.stringify(first)}]`, {});
+  return generated ?? ((row) => (row as Fields | null | undefined)?.[first]);
 }
 
 function fieldOf(value: unknown, name: string): unknown {
@@ -80,7 +82,7 @@ export function compileKey(fields: readonly string[]): (row: unknown) => KeyPart
   };
 }
 
-function isJoinable(value: unknown): value is KeyPart {
+export function isJoinable(value: unknown): value is KeyPart {
   return value !== null && isKeyPart(value);
 }
 

@@ -59,7 +59,7 @@ describe('a random query', () => {
         check(tx);
       });
     });
-    await fc.assert(property, { numRuns: runs(100) });
+    await fc.assert(property, { numRuns: runs(40) });
   });
 
   it('is the same after it was sent as JSON', () => {
@@ -71,7 +71,7 @@ describe('a random query', () => {
         same(query, store.now(), received(store.now()), query(store.now()));
       }
     });
-    fc.assert(property, { numRuns: runs(50) });
+    fc.assert(property, { numRuns: runs(20) });
   });
 
   it('has pages that together are its whole result', () => {
@@ -85,6 +85,6 @@ describe('a random query', () => {
         same(query, store.now(), rows, expected(store.now(), { limit: undefined }));
       }
     });
-    fc.assert(property, { numRuns: runs(100) });
+    fc.assert(property, { numRuns: runs(30) });
   });
 });

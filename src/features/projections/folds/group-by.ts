@@ -7,7 +7,7 @@ import type { Declared, Input, PrimaryKey, RowOf, Table, Tables } from '../../..
 import { codeOf } from '../definition/fold-indexes.js';
 import { readyMadeProjection, type FoldParameters } from '../definition/projection.js';
 import type { Projection } from '../definition/projection-types.js';
-import { Sum, addTo, totalOf } from '../../../projections/queries/exact-sum.js';
+import { addTo, totalOf, type Sum } from '../../../projections/queries/exact-sum.js';
 import { columns } from './fold-tables.js';
 import type { FoldedChange, FoldedTable, FoldTables, IndexesFor, KeyFields, Row } from './fold-tables.js';
 import {
@@ -20,6 +20,11 @@ import {
   NullCount,
 } from './measures.js';
 import type { AnyMeasure, Measured, Measures, NamedMeasure } from './measures.js';
+
+const StoredSum: t.Type<Sum> = t.union([
+  t.number,
+  t.strict({ parts: t.readonlyArray(t.number), nan: t.number, up: t.number, down: t.number }),
+]);
 
 /** A row of `groupBy`: the fields that define the group, and its measures. */
 export type Grouped<R, P, M> = {
@@ -141,7 +146,7 @@ class Groups {
     const key = columns('k', this.#key, (field) => fieldCodec('of', field, this.#fields));
     const rows = t.strict({ ...group, ...measuredCodecs(this.#measures, this.#fields) });
     const nulls = columns('n', this.#nullable, () => NullCount);
-    const state = t.strict({ ...parts, rows: t.number, ...columns('s', this.#summed, () => Sum), ...nulls });
+    const state = t.strict({ ...parts, rows: t.number, ...columns('s', this.#summed, () => StoredSum), ...nulls });
     const primaryKey = this.#isBare ? this.#by[0] : this.#by;
     const tables: Record<string, Table> = {
       [this.#name]: plainTable(rows, { primaryKey, indexes }),
