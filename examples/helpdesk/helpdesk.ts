@@ -1,6 +1,7 @@
-import { effects, openStore, type ViewOf } from 'memoir';
+import { effects, openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 
+import { agentFor, openCount } from './queries.js';
 import { events, tables, type Tx } from './tables.js';
 import { upgrades } from './upgrades.js';
 
@@ -28,7 +29,6 @@ export function openHelpdesk(dir: string, send: SendMail) {
   return openStore({ tables, events, upgrades, effects: [mails], log: fileLog({ dir }) });
 }
 export type Helpdesk = Awaited<ReturnType<typeof openHelpdesk>>;
-type Db = ViewOf<Helpdesk>;
 
 /**
  * Opens a ticket for a mail from a customer. Mail servers deliver a mail again if they get no answer, so its id makes
@@ -85,7 +85,7 @@ export async function assign(desk: Helpdesk, ticket: number, topicOf: (subject: 
   const { result } = await desk.transactAsync(
     async (tx) => {
       const topic = await topicOf(tx.tickets.getOrThrow(ticket).subject);
-      const [agent] = tx.agents.scan({ filter: ({ topics }) => topics.includes(topic), limit: 1 });
+      const [agent] = agentFor({ topic })(tx);
       return tx.tickets.update(ticket, { agent: agent?.id ?? null }).agent;
     },
     { meta: { actor: 'router' } },
@@ -107,18 +107,11 @@ function addMessage(tx: Tx, ticket: number, by: string, text: string): void {
   tx.messages.insert({ ticket, no: last + 1, by, text });
 }
 
-/** A query is a function of a view. The same one serves for the present, the past, and as a live query. */
-export function openTickets(db: Db): readonly string[] {
-  return Array.from(db.tickets.scan('byStatus', { prefix: ['open'] }), ({ id, subject, agent }) => {
-    return `#${id} ${subject} (${agent ?? 'nobody'})`;
-  });
-}
-
 /** The largest number of tickets that were open at the same time, and the batch that opened the last of them. */
 export function busiestMoment(desk: Helpdesk): { readonly open: number; readonly offset: number } {
   let busiest = { open: 0, offset: 0 };
   for (const { batch, view } of desk.steps()) {
-    const open = view.tickets.count('byStatus', { prefix: ['open'] });
+    const { open } = openCount(view);
     if (open > busiest.open) busiest = { open, offset: batch.offset };
   }
   return busiest;

@@ -1,7 +1,7 @@
 /**
  * A helpdesk: customers send mails, agents answer them. Its data are in a folder, so it goes on where it has ended.
  *
- * `npm run example:helpdesk` runs it. Read tables.ts first, then helpdesk.ts.
+ * `npm run example:helpdesk` runs it. Read tables.ts first, then queries.ts and helpdesk.ts.
  */
 import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
@@ -11,18 +11,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { MemoirError, undoStacks } from 'memoir';
 
-import {
-  answer,
-  assign,
-  busiestMoment,
-  claim,
-  close,
-  forget,
-  historyOf,
-  openHelpdesk,
-  openTickets,
-  receive,
-} from './helpdesk.js';
+import { answer, assign, busiestMoment, claim, close, forget, historyOf, openHelpdesk, receive } from './helpdesk.js';
+import { openTickets, workload } from './queries.js';
 
 /** Runs the demo; `say` receives each line of output. */
 export async function runDemo(dir: string, say: (line: string) => void): Promise<void> {
@@ -39,7 +29,10 @@ export async function runDemo(dir: string, say: (line: string) => void): Promise
   });
 
   // A live query prints the open tickets whenever they change.
-  const board = desk.live(openTickets).subscribe((tickets) => say(`open: ${tickets.join(', ') || 'none'}`));
+  const board = desk.live(openTickets).subscribe((tickets) => {
+    const lines = tickets.map(({ id, subject, agent }) => `#${id} ${subject} (${agent ?? 'nobody'})`);
+    say(`open: ${lines.join(', ') || 'none'}`);
+  });
 
   const mail = randomUUID();
   const printer = (await receive(desk, mail, 'eve@example.com', 'Printer on fire', 'Please hurry!'))!;
@@ -61,6 +54,9 @@ export async function runDemo(dir: string, say: (line: string) => void): Promise
   say(`later, bob wants to answer #${printer}: ${await claim(desk, 'bob', printer)} does`);
   await answer(desk, 'bob', printer, 'Pull the plug.');
   await desk.effects.idle();
+
+  for (const { agent, tickets, messages } of desk.read(workload))
+    say(`${agent ?? 'nobody'}: ${messages} messages in ${tickets} tickets`);
 
   // Ada closes the wrong ticket, and undoes that. Each user has a stack of their own, which survives a restart.
   await close(desk, 'ada', account);

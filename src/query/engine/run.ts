@@ -9,10 +9,12 @@ import { compileKey, compilePath, idOf, idOfAll } from './values.js';
  *
  * @example
  * ```ts
- * import { createStore } from 'memoir';
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
  * import { Run } from 'memoir/query';
  *
- * const run = new Run(createStore({ tables: {} }).now()); // the first argument of a compiled read
+ * const store = createStore({ tables: { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) } });
+ * const run = new Run(store.now()); // the first argument of a compiled read
  * ```
  */
 export class Run {

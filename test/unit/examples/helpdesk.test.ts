@@ -93,6 +93,7 @@ describe('the helpdesk', () => {
       'bob wants to answer #1: ada does',
       'later, bob wants to answer #1: bob does',
       'open: #2 Locked out (bob)',
+      'bob: 3 messages in 2 tickets',
       'open: none',
       'open: #2 Locked out (bob)',
       'history of #2: customer: open',
