@@ -1,7 +1,8 @@
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import type { ReplacementState } from '../features/snapshots/read-state.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
-import { Engine, hasSameDefinitions } from '../projections/tables/engine.js';
+import { definitionsOf, hasSameDefinitions } from '../projections/tables/engine-definitions.js';
+import { Engine } from '../projections/tables/engine.js';
 import { inSlices } from '../platform/time-slices.js';
 import { LoadedState, type LoadPlan } from '../features/snapshots/snapshot-loader.js';
 import { sliceMsOf } from '../features/snapshots/snapshot.js';
@@ -121,7 +122,8 @@ function createLoadTarget(
   options: RestoreOptions,
 ): { readonly engine: Engine; readonly plan: LoadPlan } {
   const { development, filterRows, stateHash } = settings;
-  const { definitions, version } = present;
+  const { version } = present;
+  const definitions = definitionsOf(present);
   const today = currentSchema({ ...settings, definitions });
   const engine = new Engine(definitions, filterRows, version);
   return { engine, plan: { development, stateHash, sliceMs: sliceMsOf(options), scheduler: platform, today } };
@@ -148,7 +150,7 @@ async function updateProjections(
   const { projector, settings } = parts;
   if (loaded.head === 0) return;
   const definitions = projector?.definitionsAt(parts.log.head) ?? [];
-  const today = currentSchema({ ...settings, definitions: loaded.engine.definitions });
+  const today = currentSchema({ ...settings, definitions: definitionsOf(loaded.engine) });
   adoptProjections(loaded, { ...settings, projections: definitions }, { written: image.schema, today });
   if (options.projections === undefined) checkProjectionVersions(loaded, parts);
   // Tables of removed projections are not loaded. With their versions left, they would seem up to date if added again.

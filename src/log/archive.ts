@@ -1,4 +1,5 @@
 import type { Key } from '../codecs/keys/key.js';
+import type { MemoirError } from '../platform/errors.js';
 import type { Pacer } from '../platform/pacer.js';
 import type { Steps } from '../platform/steps.js';
 import type { AnyBatch } from './batch.js';
@@ -70,6 +71,8 @@ export interface Archive {
   reader(pacer: Pacer): BatchReader;
   /** The last batch at or before a time, here or in memory; may be one below the floor. @throws `OffsetCompacted` */
   offsetAt(time: number, pacer: Pacer): Steps<number>;
+  /** The error for a batch below a floor that can be read, but only with a promise; undefined for other batches. */
+  asyncReadError(requested: number, floor: number): MemoirError | undefined;
   batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo>;
   /** The batches that may change a row, ascending; undefined if the log has no index. */
   offsetsOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<readonly number[] | undefined>;

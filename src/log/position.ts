@@ -1,4 +1,5 @@
 import { MemoirError, show } from '../platform/errors.js';
+import type { Archive } from './archive.js';
 import type { ReadOnlyLog } from './log.js';
 
 /** An offset in a particular log. A bare offset refers to the current lineage, and is valid only within the process. */
@@ -38,19 +39,14 @@ export function startOffset(log: ReadOnlyLog, from: number | Position, floor = l
 }
 
 interface Bounds extends Pick<ReadOnlyLog, 'floor' | 'head'> {
-  /** The oldest batch that can be read with a promise. Default: the floor. */
-  readonly retainedFrom?: number;
+  readonly archive?: Pick<Archive, 'asyncReadError'> | undefined;
 }
 
 /** The error for a batch that retention has removed, or that cannot be read synchronously. */
 export function compactedError(log: Bounds, requested: number, floor = log.floor): MemoirError {
-  const { head, retainedFrom = floor } = log;
-  if (retainedFrom < floor && requested >= retainedFrom - 1) {
-    const message =
-      `batch ${requested} is not in memory, which begins with ${floor}, and this log cannot be read synchronously. ` +
-      'Use `asOfAsync`, `historyAsync`, `diffAsync`, `stepsAsync`, `firstWhereAsync` or `follow`';
-    return new MemoirError('OffsetCompacted', message, { reason: 'AsyncReadNeeded', requested, floor, head });
-  }
+  const { head, archive } = log;
+  const needsAsync = archive?.asyncReadError(requested, floor);
+  if (needsAsync !== undefined) return needsAsync;
   const reason = requested === 0 ? 'offset 0 has no batch' : `batch ${requested} has been removed`;
   const message = `${reason}; the oldest readable batch is ${floor}. Start there, or raise \`keep\` or \`retain\``;
   return new MemoirError('OffsetCompacted', message, { requested, floor, head });

@@ -3,6 +3,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import type { AnyEvent, Meta } from '../../log/batch.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { deleteRows } from '../../txn/writes/write-row.js';
 import { LoggedStream } from '../events/event-stream.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
@@ -249,6 +250,6 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
       ...labels,
     });
     const references = settings.references.isEmpty ? undefined : settings.references;
-    return new OwnWrites(own, tx, references, engine.definitionsAt(this.offset));
+    return new OwnWrites(own, tx, references, definitionsOf(engine, this.offset));
   }
 }

@@ -136,6 +136,20 @@ export class EncodedLog extends MemoryLog {
     this.#bytes.delete(segment);
   }
 
+  /** Sets the lineage of a replica that was created before the log it reads from existed. */
+  setLineage(lineage: string): void {
+    assert(this.lineage === '', 'the lineage is set once');
+    this.lineage = lineage;
+  }
+
+  /** Replaces the content: the log continues after another batch, perhaps under another lineage. */
+  reset(lineage: string, after: LogOrigin, isReplaced = false): void {
+    if (isReplaced || lineage !== this.lineage || after.head < this.head) this.discontinuities++;
+    this.lineage = lineage;
+    this.epoch++;
+    this.clear(after);
+  }
+
   override clear(after: LogOrigin): void {
     super.clear(after);
     this.#encoded.clear();

@@ -15,6 +15,7 @@ import { batchFormat, type BatchFormat } from '../../log/format/batch-schema.js'
 import { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import type { StoreParts } from '../../store/store-parts.js';
 import type { StoreSettings } from '../../store/store-settings.js';
@@ -136,7 +137,7 @@ function cachedBySchema<A>(engine: Engine, settings: EncodingSettings, compute: 
   return () => {
     if (cached === undefined || tables !== engine.tables.size || fields !== unknownFields.version) {
       [tables, fields] = [engine.tables.size, unknownFields.version];
-      const today = currentSchema({ ...settings, definitions: engine.definitions });
+      const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
       cached = compute({ ...today, tables: unknownFields.addTo(today.tables) });
     }
     return cached;

@@ -4,6 +4,7 @@ import type { ByteLog, Entry, LogRewrite, RewrittenFiles, WrittenSchema } from '
 import { offsetOfBody } from '../../log/format/frame.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { decodeBatches, logReadOptions } from '../encoding/stored-batches.js';
 import { entrySearch, type ByteSearch } from './byte-search.js';
 import type { ErasureParts } from './erasure-parts.js';
@@ -128,7 +129,7 @@ export function durableErasureLog(
   { alone, commit }: Pick<ErasureLog, 'alone'> & { readonly commit: (append: () => AnyBatch) => Promise<AnyBatch> },
 ): ErasureLog {
   const { settings, engine, committer } = parts;
-  const today = currentSchema({ ...settings, definitions: engine.definitions });
+  const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
   const ignored = { changeUnknown: () => undefined, advanceStream: () => undefined };
   if (durableLog.rewrite === undefined) throw refusedError();
   return {

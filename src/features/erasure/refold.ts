@@ -1,6 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import type { ProjectionDefinition } from '../projections/definition/projection.js';
 import { applyChange } from '../../projections/tables/apply-batch.js';
 import { Engine } from '../../projections/tables/engine.js';
@@ -47,7 +48,7 @@ export class Refold {
 
   constructor(refold: RefoldParts) {
     const { parts, definitions } = refold;
-    const present = parts.engine.definitions;
+    const present = definitionsOf(parts.engine);
     const names = definitions.flatMap(({ sources, tables }) => [...sources.keys(), ...tables.keys()]);
     this.#parts = refold;
     this.#engine = new Engine(new Map(names.map((name) => [name, present.get(name)!])), parts.settings.filterRows);

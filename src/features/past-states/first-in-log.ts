@@ -5,6 +5,7 @@ import { SLICE_MS, TimeSlice } from '../../platform/time-slices.js';
 import type { PinnedState } from '../../projections/queries/view.js';
 import { applyBatch } from '../../projections/tables/apply-batch.js';
 import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import { ConditionSearch, firstWhere, type AnyFirstState, type Condition } from './first-where.js';
@@ -48,7 +49,7 @@ async function searchBatches(
   search: ConditionSearch,
   batches: AsyncIterable<AnyBatch>,
 ): Promise<AnyFirstState | undefined> {
-  const replay = new Engine(engine.definitions, engine.filterRows);
+  const replay = new Engine(definitionsOf(engine), engine.filterRows);
   // An index may have become unique after these batches.
   trackDuplicates(replay);
   const stateAt = (offset: number): PinnedState => {

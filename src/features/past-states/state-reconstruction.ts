@@ -7,6 +7,7 @@ import { readableAt, type IndexRegistry } from '../../projections/indexes/index-
 import type { TableIndex } from '../../projections/indexes/table-index.js';
 import type { PinnedState } from '../../projections/queries/view.js';
 import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { checkEngine } from '../consistency/check-engine.js';
 import { Checkpoints, type CheckpointParts } from './checkpoints.js';
@@ -186,7 +187,7 @@ export class StateReconstruction implements Listener {
   /** An engine with the rows of a source, and the indexes that a view at an offset can read. */
   *#load(source: StateSource, offset: number): Steps<Engine> {
     const { engine: current } = this.#parts;
-    const engine = new Engine(current.definitionsAt(offset), current.filterRows);
+    const engine = new Engine(definitionsOf(current, offset), current.filterRows);
     for (const [name, { registry }] of engine.tables) delegate(registry, current.tables.get(name)!.registry, offset);
     // An index may have become unique after this offset, so rows that share a key are allowed.
     trackDuplicates(engine);

@@ -3,6 +3,7 @@ import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import type { Pacer } from '../../platform/pacer.js';
 import type { Steps } from '../../platform/steps.js';
+import { definitionsOf, type EngineDefinitions } from '../../projections/tables/engine-definitions.js';
 import { copyRowsInSteps, LoadedState } from '../snapshots/snapshot-loader.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import { Checkpoint } from './checkpoints.js';
@@ -15,7 +16,7 @@ export interface StateSourceParts {
   readonly retention: Retention;
   readonly codec: ByteCodec;
   /** The schema to which the rows of checkpoints are converted. */
-  readonly schema: (definitions: Engine['definitions']) => CurrentSchema;
+  readonly schema: (definitions: EngineDefinitions) => CurrentSchema;
   readonly development: boolean;
 }
 
@@ -85,7 +86,7 @@ function oldestInMemory({ retention }: StateSourceParts, pacer: Pacer): StateSou
 }
 
 function decode({ schema, development }: StateSourceParts, from: Checkpoint, to: Engine, pacer: Pacer): Steps<void> {
-  const options = { today: schema(to.definitions), development, stateHash: false, allowsDuplicates: true };
+  const options = { today: schema(definitionsOf(to)), development, stateHash: false, allowsDuplicates: true };
   return paced(LoadedState.load(from, to, options), pacer);
 }
 

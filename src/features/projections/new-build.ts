@@ -1,4 +1,5 @@
 import { platform } from '../../platform/platform.js';
+import type { EngineDefinitions } from '../../projections/tables/engine-definitions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { StandaloneProjection } from './build/standalone-projection.js';
@@ -19,7 +20,7 @@ export type Pace = Pick<OnlineBuildPlan, 'sliceMs' | 'signal' | 'wait' | 'retryP
 export function emptyState(
   { settings }: ProjectionParts,
   definition: ProjectionDefinition,
-  definitions: Engine['definitions'],
+  definitions: EngineDefinitions,
 ): StandaloneProjection {
   return new StandaloneProjection({ engine: new Engine(definitions, settings.filterRows), definition, settings });
 }

@@ -4,6 +4,7 @@ import { ignoreRejection, isThenable } from '../../platform/promises.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import { handOutChanges } from '../../log/hand-out.js';
 import { SLICE_MS } from '../../platform/time-slices.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import {
   checkIndexes,
   checkSources,
@@ -124,8 +125,8 @@ export class ProjectionRebuilder {
 
   async #rebuild(next: ProjectionDefinition, pace: Pace, accept?: Accept): Promise<unknown> {
     const { projector, settings, engine } = this.#parts;
-    checkSources('projection', next, engine.definitions, new Set(settings.events.keys()));
-    checkIndexes('projection', next, engine.definitions);
+    checkSources('projection', next, definitionsOf(engine), new Set(settings.events.keys()));
+    checkIndexes('projection', next, definitionsOf(engine));
     // The swap at the end would refuse a circle of projections; refuse it before the work.
     sortByDependency(withReplaced(projector!.definitions, next));
     try {
@@ -163,7 +164,7 @@ export class ProjectionRebuilder {
     const { definition } = state;
     const { name, version } = definition;
     // An index may have been dropped during the build.
-    checkIndexes('projection', definition, this.#parts.engine.definitions);
+    checkIndexes('projection', definition, definitionsOf(this.#parts.engine));
     // Read the definitions again: another projection may have been rebuilt in the meantime.
     const ordered = sortByDependency(withReplaced(projector!.definitions, definition));
     const restore = projector!.replace(ordered, committer.head + 1, log.head);

@@ -7,6 +7,7 @@ import type { Abort } from '../../platform/abort.js';
 import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { createIndex } from '../../projections/tables/create-index.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import { checkExpiringTables, expiringNames } from '../expiry/check-expiring-tables.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
@@ -118,7 +119,7 @@ export class SchemaChanges {
     const linked = linker.link(name, table);
     const definition = withMeasuredRows(withExpiryIndex(name, linked.definition), limits);
     const added = new Map([[name, definition]]);
-    const expiring = [...expiringNames(engine.definitions), ...expiringNames(added)];
+    const expiring = [...expiringNames(definitionsOf(engine)), ...expiringNames(added)];
     checkExpiringTables(expiring, [...linker.references.all, ...linked.references]);
     checkAddedRows(engine, name, { ...linked, definition }, rows, onError);
     linker.addTable(name, table, linked);

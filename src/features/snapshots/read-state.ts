@@ -1,6 +1,7 @@
 import { StateHash, tableLabel } from '../../codecs/values/state-hash.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { MemoirError, show } from '../../platform/errors.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { StoredMetadata, type MetadataStart } from '../encoding/stored-metadata.js';
 import type { AnyBatch } from '../../log/batch.js';
@@ -19,7 +20,8 @@ export async function readState(
   { settings, engine: present }: Pick<EncodingParts, 'settings' | 'engine'>,
   source: ReadableLog,
 ): Promise<ReplacementState> {
-  const { definitions, version } = present;
+  const { version } = present;
+  const definitions = definitionsOf(present);
   const { filterRows, idWindow, stateHash } = settings;
   const metadata = new StoredMetadata(idWindow);
   const recovery = logReadOptions(settings, source, currentSchema({ ...settings, definitions }), metadata);
@@ -64,7 +66,7 @@ export async function readHistory(
   if (source.floor > 1 && !offsets.some((offset) => offset <= head && offset >= source.floor - 1)) return undefined;
   const state = await readState(parts, upToHead);
   const { settings, engine } = parts;
-  const today = currentSchema({ ...settings, definitions: engine.definitions });
+  const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
   const ignored = { changeUnknown: () => undefined, advanceStream: () => undefined };
   const history: AnyBatch[] = [];
   const options = logReadOptions(settings, upToHead, today, ignored);

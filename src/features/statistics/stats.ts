@@ -6,7 +6,7 @@ import type { Subscriber, Subscribers } from '../../log/streams/subscribers.js';
 import type { Quotas, QuotaStats } from '../quotas/quotas.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import type { LiveQueries } from '../../projections/queries/live/live-queries.js';
-import type { PinStats } from '../../projections/history/pins.js';
+import type { Holder } from '../../projections/history/pins.js';
 import type { Retention } from '../../projections/history/retention.js';
 import type { StateReconstruction } from '../past-states/state-reconstruction.js';
 import type { EffectStats, OutboxReader } from '../effects/outbox-reader.js';
@@ -14,6 +14,10 @@ import type { TableIndex } from '../../projections/indexes/table-index.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { WriteMetrics } from './write-metrics.js';
+
+export interface PinStats extends Holder {
+  readonly ageMs: number;
+}
 
 /** The size of an index. */
 export interface IndexStats {
@@ -112,6 +116,7 @@ export interface BuildStats {
 }
 
 export interface StatsParts {
+  readonly settings: { readonly clock: () => number };
   readonly engine: Engine;
   readonly log: Log;
   readonly retained: RetainedLog;
@@ -139,7 +144,7 @@ export function statsOf(parts: StatsParts): StoreStats {
     floor,
     tables: Object.fromEntries([...engine.tables].map(([name, table]) => [name, tableStats(table, version)])),
     limits: parts.quotas.stats(),
-    log: { batches: head - log.floor + 1, bytes: retention.logBytes },
+    log: { batches: head - log.floor + 1, bytes: retention.versions.bytesBetween(log.floor - 1, head) },
     ...(archive && { stored: { from: retainedFrom, ...archive.sizes } }),
     history: {
       from: Math.max(retention.oldestInMemory, retention.oldestState),
@@ -147,7 +152,7 @@ export function statsOf(parts: StatsParts): StoreStats {
       checkpointBytes: reconstruction.checkpoints.bytes,
       made: reconstruction.rangeCount,
     },
-    pins: retention.pinStats(),
+    pins: pinStats(parts),
     pinnedBytes: retention.pinnedBytes,
     subscribers: subscribers.list(head),
     builds: [...engine.tables.values()].flatMap(buildStats),
@@ -155,6 +160,11 @@ export function statsOf(parts: StatsParts): StoreStats {
     writes: writeStats(parts),
     liveQueries: { open: liveQueries.size, runs: liveQueries.runs },
   };
+}
+
+function pinStats({ retention, settings }: StatsParts): readonly PinStats[] {
+  const now = settings.clock();
+  return retention.holders().map((holder) => ({ ...holder, ageMs: Math.max(0, now - holder.since) }));
 }
 
 function writeStats({ committer, writes }: StatsParts): WriteStats {

@@ -10,6 +10,7 @@ import { BatchDecoder } from '../../log/format/batch-coder.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { entryDecoder } from '../../features/encoding/stored-batches.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import type { FullParts } from '../full-parts.js';
 import { storedTables, type StoredTable } from './index-keys.js';
 
@@ -35,7 +36,7 @@ export class EntryDecoders {
 
   constructor({ settings, engine }: Pick<FullParts, 'settings' | 'engine'>) {
     this.#settings = settings;
-    this.today = { ...currentSchema({ ...settings, definitions: engine.definitions }), unknownFields: undefined };
+    this.today = { ...currentSchema({ ...settings, definitions: definitionsOf(engine) }), unknownFields: undefined };
     this.decode = entryDecoder({ ...settings, today: this.today, scheduler: platform, unknown: IGNORED });
   }
 

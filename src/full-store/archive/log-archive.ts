@@ -130,6 +130,15 @@ export class LogArchive implements Archive, StoredBatches {
     return low - 1;
   }
 
+  asyncReadError(requested: number, floor: number): MemoirError | undefined {
+    const { head, retainedFrom } = this.#parts.retained;
+    if (retainedFrom >= floor || requested < retainedFrom - 1) return undefined;
+    const message =
+      `batch ${requested} is not in memory, which begins with ${floor}, and this log cannot be read synchronously. ` +
+      'Use `asOfAsync`, `historyAsync`, `diffAsync`, `stepsAsync`, `firstWhereAsync` or `follow`';
+    return new MemoirError('OffsetCompacted', message, { reason: 'AsyncReadNeeded', requested, floor, head });
+  }
+
   cursor(): StoredCursor {
     const pacer = slicedPacer(platform);
     const entries = new EntryCursor(this, pacer);

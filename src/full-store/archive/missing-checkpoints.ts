@@ -8,6 +8,7 @@ import { slicedPacer, type Pacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { PinnedView } from '../../projections/queries/view.js';
 import { Snapshot } from '../../features/snapshots/snapshot.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';
 import type { FullParts } from '../full-parts.js';
 import { readState } from '../../features/snapshots/read-state.js';
@@ -86,7 +87,9 @@ async function encodeStateAt(
   pacer: Pacer,
 ): Promise<Uint8Array> {
   // Old rows need not fit the indexes of today, and a snapshot has none.
-  const definitions = new Map([...parts.engine.definitions].map(([name, table]) => [name, { ...table, indexes: [] }]));
+  const definitions = new Map(
+    [...definitionsOf(parts.engine)].map(([name, table]) => [name, { ...table, indexes: [] }]),
+  );
   const settings = {
     ...parts.settings,
     definitions,

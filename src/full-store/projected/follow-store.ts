@@ -20,6 +20,7 @@ import { onAbort } from '../../platform/abort.js';
 import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
 import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
 import { SLICE_MS } from '../../platform/time-slices.js';
+import { definitionsOf, type EngineDefinitions } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { checkKeep, limitOrDefault } from '../../store/store-settings.js';
 import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
@@ -51,7 +52,7 @@ export async function followStore(
   const { streams, settings, engine, log } = source;
   streams.checkOpen();
   const definition = projectionOf('projection', given);
-  checkSources('projection', definition, engine.definitions, new Set(settings.events.keys()));
+  checkSources('projection', definition, definitionsOf(engine), new Set(settings.events.keys()));
   const plan = resolveFollowPlan(options, settings.onError);
   const { snapshot } = options;
   const keep = options.keep === undefined ? settings.keep : copyGraph(options.keep);
@@ -171,7 +172,7 @@ async function loadState(
 }
 
 /** The steps of the source's `migrate` for the tables that a projection has. */
-function migrationsOf(tables: Engine['definitions'], { migrate = {} }: FullSettings): unknown {
+function migrationsOf(tables: EngineDefinitions, { migrate = {} }: FullSettings): unknown {
   return Object.fromEntries(Object.entries(migrate as object).filter(([name]) => tables.has(name)));
 }
 
@@ -192,8 +193,8 @@ function createProjectionParts(
     ...source.settings,
     keep,
     idWindow: 0,
-    definitions: engine.definitions,
-    migrate: migrationsOf(engine.definitions, source.settings),
+    definitions: definitionsOf(engine),
+    migrate: migrationsOf(definitionsOf(engine), source.settings),
     events: new Map(),
     projections: [definition],
     outbox: undefined,

@@ -8,6 +8,7 @@ import type { Listener } from '../../log/memory/feed.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
 import { hashRows } from '../../features/state-hashes/rows-hash.js';
 import { copyRows } from '../../features/snapshots/snapshot-loader.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { checkReplacement } from '../../features/projections/definition/projection-dependencies.js';
 import type { ProjectionDefinition } from '../../features/projections/definition/projection.js';
@@ -305,7 +306,7 @@ export class ProjectionFollower<S extends Tables>
       before >= retention.oldestInMemory
         ? { tables, version: retention.versions.at(before) }
         : reconstruction.stateAt(before);
-    const made = new Engine(engine.definitions, settings.filterRows, engine.version);
+    const made = new Engine(definitionsOf(engine), settings.filterRows, engine.version);
     copyRows(lease.tables, lease.version, made);
     const at = own.timeOf(before);
     const rows = await hashRows(made, settings.stateHash, platform);

@@ -4,6 +4,7 @@ import { platform } from '../../platform/platform.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { FollowedLog } from '../../log/byte-log.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
@@ -157,7 +158,7 @@ export class LogFollower {
   async #applyAll(): Promise<void> {
     const { log, settings, engine, metadata, gaps } = this.parts;
     const source = this.#source;
-    const today = currentSchema({ ...settings, definitions: engine.definitions });
+    const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
     const onSchema = (written: StoreSchema, from: number): void => gaps.addSchema(written, today, from);
     const recovery = { ...logReadOptions(settings, source, today, metadata), onSchema };
     for await (const batch of decodeBatches(recovery, source.follow(log.head + 1))) {

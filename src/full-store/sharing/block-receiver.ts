@@ -11,6 +11,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import { settlesWithin } from '../../platform/settles-within.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import { MemoryCommitter } from '../../txn/commit/committer.js';
 import { FOREIGN_ERASURE } from '../../features/erasure/erasure-plan.js';
@@ -209,7 +210,7 @@ export class BlockReceiver {
   #createDecoder(): (entry: Entry) => AnyBatch {
     const { log, parts } = this.#parts;
     const { settings, engine, metadata, gaps } = parts;
-    const today = currentSchema({ ...settings, definitions: engine.definitions });
+    const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
     const onSchema = (written: StoreSchema, from: number): void => gaps.addSchema(written, today, from);
     return entryDecoder({ ...logReadOptions(settings, log, today, metadata), onSchema });
   }

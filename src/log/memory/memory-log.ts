@@ -30,6 +30,9 @@ export class MemoryLog implements Log {
   /** Segment `i` holds the offsets from `i × SEGMENT_BATCHES + 1`. Entries below the floor have been removed. */
   protected readonly segments = new Map<number, (Entry | undefined)[]>();
   readonly eventIndex: EventIndex | undefined;
+  lineage: string;
+  epoch = 0;
+  discontinuities = 0;
   erasures = 0;
   #floor: number;
   #head: number;
@@ -37,29 +40,14 @@ export class MemoryLog implements Log {
   /** The time of the newest batch below the floor. */
   #belowAt: number;
   #open = true;
-  #lineage: string;
-  #epoch = 0;
-  #discontinuities = 0;
 
   /** @param after the batch before the first, if the log continues from a snapshot */
   constructor(lineage: string, after: LogOrigin = EMPTY, eventIndex?: EventIndex) {
-    this.#lineage = lineage;
+    this.lineage = lineage;
     this.#floor = after.head + 1;
     this.#head = after.head;
     this.#lastAt = this.#belowAt = after.lastAt;
     this.eventIndex = eventIndex;
-  }
-
-  get lineage(): string {
-    return this.#lineage;
-  }
-
-  get epoch(): number {
-    return this.#epoch;
-  }
-
-  get discontinuities(): number {
-    return this.#discontinuities;
   }
 
   get floor(): number {
@@ -152,20 +140,6 @@ export class MemoryLog implements Log {
 
   protected dropSegment(segment: number): void {
     this.segments.delete(segment);
-  }
-
-  /** Sets the lineage of a replica that was created before the log it reads from existed. */
-  setLineage(lineage: string): void {
-    assert(this.#lineage === '', 'the lineage is set once');
-    this.#lineage = lineage;
-  }
-
-  /** Replaces the content: the log continues after another batch, perhaps under another lineage. */
-  reset(lineage: string, after: LogOrigin, isReplaced = false): void {
-    if (isReplaced || lineage !== this.#lineage || after.head < this.#head) this.#discontinuities++;
-    this.#lineage = lineage;
-    this.#epoch++;
-    this.clear(after);
   }
 
   /** Removes all batches, so that the same ones can be appended without the values that were erased from them. */

@@ -12,10 +12,6 @@ export interface Holder {
   readonly bytes: number;
 }
 
-export interface PinStats extends Holder {
-  readonly ageMs: number;
-}
-
 export type Pin = Omit<Holder, 'bytes'>;
 
 /** The open views, which pin row versions, and the followers that pin the batches they have not read yet. */
@@ -42,16 +38,15 @@ export class Pins {
     return view === undefined || (follower !== undefined && follower.offset < view.offset) ? follower : view;
   }
 
-  /** All pins, oldest first, each with the bytes that `bytesFrom` returns for its offset. */
+  /** All pins, each with the bytes that `bytesFrom` returns for its offset. */
   holders(bytesFrom: (offset: number) => number): readonly Holder[] {
-    return [...this.#views, ...this.#followers]
-      .map(({ kind, label, offset, since }) => ({ kind, label, offset, since, bytes: bytesFrom(offset) }))
-      .sort((a, b) => a.offset - b.offset);
-  }
-
-  stats(bytesFrom: (offset: number) => number): readonly PinStats[] {
-    const now = this.#clock();
-    return this.holders(bytesFrom).map((holder) => ({ ...holder, ageMs: Math.max(0, now - holder.since) }));
+    return [...this.#views, ...this.#followers].map(({ kind, label, offset, since }) => ({
+      kind,
+      label,
+      offset,
+      since,
+      bytes: bytesFrom(offset),
+    }));
   }
 
   addView(offset: number, label: string): Pin {

@@ -4,7 +4,7 @@ import type { Log } from '../../log/log.js';
 import type { PinnedState } from '../queries/view.js';
 import type { Engine } from '../tables/engine.js';
 import { BatchTimes, type BatchClocks } from './batch-times.js';
-import { Pins, type Holder, type Pin, type PinStats } from './pins.js';
+import { Pins, type Holder, type Pin } from './pins.js';
 import { VersionByOffset } from './version-by-offset.js';
 
 /**
@@ -244,11 +244,6 @@ export class Retention {
     );
   }
 
-  /** The approximate size of the batches that can be read. */
-  get logBytes(): number {
-    return this.versions.bytesBetween(this.#log.floor - 1, this.#log.head);
-  }
-
   /** The approximate size of the batches that are kept only for views and followers. */
   get pinnedBytes(): number {
     return this.pinnedBytesFrom(this.#oldestPin?.offset ?? Infinity);
@@ -268,12 +263,9 @@ export class Retention {
   /** The readers that prevent history from being removed, oldest first. */
   holders(): readonly Holder[] {
     const bytesFrom = (offset: number): number => this.pinnedBytesFrom(offset);
-    return oldestFirst([...this.#pins.holders(bytesFrom), ...this.#transactions.holders(bytesFrom)]);
-  }
-
-  pinStats(): readonly PinStats[] {
-    const bytesFrom = (offset: number): number => this.pinnedBytesFrom(offset);
-    return oldestFirst([...this.#pins.stats(bytesFrom), ...this.#transactions.stats(bytesFrom)]);
+    return [...this.#pins.holders(bytesFrom), ...this.#transactions.holders(bytesFrom)].sort(
+      (a, b) => a.offset - b.offset,
+    );
   }
 
   /** The oldest batch that `keep` retains. */
@@ -333,8 +325,4 @@ export class Retention {
   #checkpointAfter(offset: number): number {
     return this.#history.batches === Infinity ? Infinity : offset + this.checkpointEvery;
   }
-}
-
-function oldestFirst<A extends Holder>(holders: A[]): readonly A[] {
-  return holders.sort((a, b) => a.offset - b.offset);
 }

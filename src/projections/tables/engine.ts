@@ -1,4 +1,3 @@
-import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { Key } from '../../codecs/keys/key.js';
@@ -6,7 +5,6 @@ import { equalPlain } from '../../codecs/values/equality.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
 import { checkStack } from '../../platform/stack-guard.js';
-import { readableAt } from '../indexes/index-registry.js';
 import { RollbackLog } from './rollback-log.js';
 import { TableState } from './table-state.js';
 
@@ -53,20 +51,6 @@ export class Engine {
   /** The number of rows in all tables. */
   get rows(): number {
     return this.#tables.reduce((sum, table) => sum + table.rowCountAt(Infinity), 0);
-  }
-
-  get definitions(): ReadonlyMap<string, TableDefinition> {
-    return this.definitionsAt(Infinity);
-  }
-
-  /** The same, with only the indexes that a view at an offset can read. */
-  definitionsAt(offset: number): ReadonlyMap<string, TableDefinition> {
-    return new Map(
-      this.#tables.map(({ name, definition, registry }) => {
-        const secondary = readableAt(registry, offset).filter((index) => index.plan.name !== PRIMARY);
-        return [name, { ...definition, indexes: secondary.map(({ plan }) => plan) }];
-      }),
-    );
   }
 
   /** Takes over the tables of another engine, which is left empty. Readers of the old tables can continue. */
@@ -252,18 +236,6 @@ export class Engine {
   get floor(): number {
     return this.#floor;
   }
-}
-
-export function hasSameDefinitions(engine: Engine, other: Engine): boolean {
-  const mine = engine.definitions;
-  const others = other.definitions;
-  return (
-    mine.size === others.size &&
-    [...mine].every(([name, { indexes }]) => {
-      const plans = others.get(name)?.indexes;
-      return plans?.length === indexes.length && plans.every((plan, i) => plan === indexes[i]);
-    })
-  );
 }
 
 function inconsistentState(): MemoirError {

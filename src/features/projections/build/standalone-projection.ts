@@ -1,6 +1,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
 import { NO_EVENTS } from '../../../log/format/batch-coder.js';
+import { definitionsOf, type EngineDefinitions } from '../../../projections/tables/engine-definitions.js';
 import type { Engine } from '../../../projections/tables/engine.js';
 import { applyChange } from '../../../projections/tables/apply-batch.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
@@ -160,8 +161,8 @@ export function tablesForRebuild(
   { tables, sources }: ProjectionDefinition,
   engine: Engine,
   withSources = true,
-): Engine['definitions'] {
-  const present = engine.definitions;
+): EngineDefinitions {
+  const present = definitionsOf(engine);
   const names = [...(withSources ? sources.keys() : []), ...tables.keys()];
   return new Map(names.map((name) => [name, present.get(name) ?? tables.get(name)!]));
 }
@@ -170,10 +171,8 @@ export function tablesForRebuild(
  * The same for a projection that is not part of the store, whose tables may have the names of others in the store. Its
  * copies of the sources have the indexes that it defines, even if the store has dropped or changed them.
  */
-export function tablesForFollower(
-  { tables, sources }: ProjectionDefinition,
-  { definitions }: Engine,
-): Engine['definitions'] {
+export function tablesForFollower({ tables, sources }: ProjectionDefinition, engine: Engine): EngineDefinitions {
+  const definitions = definitionsOf(engine);
   const copies = [...sources].map(([name, own]) => {
     const present = definitions.get(name)!;
     const others = present.indexes.filter((plan) => !own.indexes.some((one) => one.name === plan.name));

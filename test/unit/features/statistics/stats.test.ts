@@ -208,6 +208,7 @@ describe('the cost of stats', () => {
     retention.versions.reset(engine.version, log.head);
     const reconstruction = { rangeCount: 0, checkpoints: { all: [], bytes: 0 } };
     const { tables: counted } = statsOf({
+      settings: { clock: () => 0 },
       engine,
       log,
       retention,
