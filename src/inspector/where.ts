@@ -1,6 +1,7 @@
-import { Buffer } from 'node:buffer';
-
 import { MemoirError } from '../index.js';
+import type { Condition as QueryCondition } from '../query/checked-query.js';
+import { compileCondition } from '../query/engine/condition.js';
+import { comparison, onField, OPERATORS } from './where-comparison.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -44,7 +45,7 @@ const TOKEN = /\s*(?:'((?:[^']|'')*)'|"((?:[^"]|"")*)"|(!=|<=|>=|[=<>()])|([^\s=
  * ```
  */
 export function parseWhere(text: string, options: WhereOptions = {}): Condition {
-  return new Parser(tokensOf(text), text, options).parse();
+  return compileCondition(new Parser(tokensOf(text), text, options).parse());
 }
 
 function tokensOf(text: string): readonly Token[] {
@@ -74,7 +75,7 @@ class Parser {
     this.#timeOf = timeOf;
   }
 
-  parse(): Condition {
+  parse(): QueryCondition {
     const condition = this.#or();
     if (this.#next.kind !== 'end') throw invalid(this.#text, `${this.#next.text} is not expected`);
     return condition;
@@ -92,136 +93,55 @@ class Parser {
     return isIt;
   }
 
-  #or(): Condition {
-    let left = this.#and();
-    while (this.#take('or')) {
-      const [first, second] = [left, this.#and()];
-      left = (row) => first(row) || second(row);
-    }
-    return left;
+  #or(): QueryCondition {
+    const of = [this.#and()];
+    while (this.#take('or')) of.push(this.#and());
+    return of.length === 1 ? of[0]! : { kind: 'or', of };
   }
 
-  #and(): Condition {
-    let left = this.#not();
-    while (this.#take('and')) {
-      const [first, second] = [left, this.#not()];
-      left = (row) => first(row) && second(row);
-    }
-    return left;
+  #and(): QueryCondition {
+    const of = [this.#not()];
+    while (this.#take('and')) of.push(this.#not());
+    return of.length === 1 ? of[0]! : { kind: 'and', of };
   }
 
-  #not(): Condition {
-    if (this.#take('not')) {
-      const inner = this.#not();
-      return (row) => !inner(row);
-    }
+  #not(): QueryCondition {
+    if (this.#take('not')) return { kind: 'not', of: this.#not() };
     if (!this.#take('(')) return this.#comparison();
     const inner = this.#or();
     if (!this.#take(')')) throw invalid(this.#text, `expected ")" instead of ${this.#next.text}`);
     return inner;
   }
 
-  #comparison(): Condition {
-    const read = this.#field();
+  #comparison(): QueryCondition {
+    const field = this.#field();
     if (this.#take('is')) {
       const isNot = this.#take('not');
       const isNull = this.#take('null');
       if (!isNull && !this.#take('missing')) throw invalid(this.#text, 'expected "null" or "missing" after "is"');
-      return (row) => (read(row) === (isNull ? null : undefined)) !== isNot;
+      const condition = onField(field, (path) => ({ kind: 'in', path, values: [isNull ? null : undefined] }));
+      return isNot ? { kind: 'not', of: condition } : condition;
     }
-    const name = this.#tokens[this.#at - 1]!.text;
-    const operator = this.#next.text.toLowerCase();
-    if (this.#next.kind === 'quoted' || !Object.hasOwn(OPERATORS, operator))
-      throw invalid(this.#text, `expected =, <, contains or the like after ${name}, not ${this.#next.text}`);
+    const operator = OPERATORS.find((known) => this.#take(known));
+    if (operator === undefined)
+      throw invalid(this.#text, `expected =, <, contains or the like after ${field}, not ${this.#next.text}`);
+    const { kind, text } = this.#next;
+    if (kind !== 'word' && kind !== 'quoted') throw invalid(this.#text, `expected a value instead of ${text}`);
     this.#at++;
-    const value = this.#next;
-    if (value.kind !== 'word' && value.kind !== 'quoted')
-      throw invalid(this.#text, `expected a value instead of ${value.text}`);
-    this.#at++;
-    const compare = OPERATORS[operator as keyof typeof OPERATORS];
-    const { kind, text } = value;
-    let parsed: number | undefined;
-    const time = (): number => (parsed ??= this.#timeOf(text));
-    const given: Given = { text, isNull: kind === 'word' && text === 'null', field: name, time };
-    return (row) => compare(read(row), given);
+    const given = { text, isNull: kind === 'word' && text === 'null', field, time: this.#timeOf(text) };
+    return onField(field, (path) => comparison(path, operator, given));
   }
 
-  #field(): (row: Row) => unknown {
+  #field(): string {
     const { kind, text } = this.#next;
     if (kind !== 'word' && kind !== 'quoted') throw invalid(this.#text, `expected a field instead of ${text}`);
     this.#at++;
-    const path = text.split('.');
+    const [first] = text.split('.');
     const fields = this.#fields;
-    if (fields !== undefined && !fields.includes(text) && !fields.includes(path[0]!))
-      throw invalid(this.#text, `there is no field ${path[0]}; the fields are ${fields.join(', ')}`);
-    if (path.length === 1) return (row) => propertyOf(row, text);
-    // A field may have a point in its name.
-    return (row) =>
-      Object.hasOwn(row, text) ? row[text] : path.reduce<unknown>((value, name) => propertyOf(value, name), row);
+    if (fields !== undefined && !fields.includes(text) && !fields.includes(first!))
+      throw invalid(this.#text, `there is no field ${first}; the fields are ${fields.join(', ')}`);
+    return text;
   }
-}
-
-function propertyOf(value: unknown, name: string): unknown {
-  return typeof value === 'object' && value !== null && Object.hasOwn(value, name) ? (value as Row)[name] : undefined;
-}
-
-/** The value in a condition. */
-interface Given {
-  readonly text: string;
-  /** True for the word `null` without quotes. */
-  readonly isNull: boolean;
-  /** The field that it is compared with. */
-  readonly field: string;
-  /** The text as a time. */
-  readonly time: () => number;
-}
-
-type Compare = (value: unknown, given: Given) => boolean;
-
-const ordered =
-  (holds: (order: number) => boolean): Compare =>
-  (value, given) =>
-    value !== undefined && value !== null && holds(orderOf(value, given));
-
-const OPERATORS: Readonly<Record<'=' | '!=' | '<' | '<=' | '>' | '>=' | 'contains', Compare>> = {
-  '=': (value, given) => isEqual(value, given),
-  '!=': (value, given) => !isEqual(value, given),
-  '<': ordered((order) => order < 0),
-  '<=': ordered((order) => order <= 0),
-  '>': ordered((order) => order > 0),
-  '>=': ordered((order) => order >= 0),
-  contains: (value, given) =>
-    typeof value === 'string'
-      ? value.includes(given.text)
-      : Array.isArray(value) && value.some((item) => isEqual(item, given)),
-};
-
-function isEqual(value: unknown, given: Given): boolean {
-  if (value === undefined || value === null) return value === null && given.isNull;
-  return orderOf(value, given) === 0;
-}
-
-/** Compares a stored value with the one in the condition, which is read as the same type. */
-function orderOf(value: unknown, { text, field, time }: Given): number {
-  const [left, right] = comparable(value, text, time);
-  if (right === undefined || Number.isNaN(right))
-    throw new MemoirError(
-      'OptionInvalid',
-      `${field} has values such as ${String(left)}, which ${text} cannot be compared with`,
-    );
-  return left < right ? -1 : left > right ? 1 : 0;
-}
-
-type Comparable = string | number | bigint;
-
-function comparable(value: unknown, text: string, time: () => number): readonly [Comparable, Comparable | undefined] {
-  if (typeof value === 'string') return [value, text];
-  if (typeof value === 'number') return [value, text.trim() === '' ? undefined : Number(text)];
-  if (typeof value === 'bigint') return [value, /^-?\d+$/.test(text) ? BigInt(text) : undefined];
-  if (typeof value === 'boolean') return [String(value), ['true', 'false'].includes(text) ? text : undefined];
-  if (value instanceof Date) return [value.getTime(), time()];
-  if (value instanceof Uint8Array) return [Buffer.from(value).toString('base64url'), text];
-  return ['lists or objects', undefined];
 }
 
 function invalid(text: string, problem: string): MemoirError {
