@@ -1,4 +1,17 @@
-import { defineConfig } from 'vite';
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+
+import { defineConfig, type Plugin } from 'vite';
+
+/** The SQL parser is WebAssembly, which its loader reads from `__dirname`. */
+const sqlParser: Plugin = {
+  name: 'sql-parser',
+  config: () => ({ define: { __dirname: 'import.meta.dirname' } }),
+  generateBundle() {
+    const source = readFileSync(createRequire(import.meta.url).resolve('libpg-query/wasm/libpg-query.wasm'));
+    this.emitFile({ type: 'asset', fileName: 'libpg-query.wasm', source });
+  },
+};
 
 // The bundle has all dependencies of the command line, so that the package `memoir` needs none of them. It imports
 // memoir itself by name, which Node resolves to the package around the files.
@@ -12,6 +25,7 @@ export default defineConfig({
     license: { fileName: 'licenses.md' },
     rolldownOptions: { external: /^memoir(\/|$)/, output: { chunkFileNames: '[name]-[hash].js' } },
   },
+  plugins: [sqlParser],
   ssr: { noExternal: true },
   logLevel: 'warn',
 });

@@ -169,6 +169,10 @@ function checkParts() {
     run(command, ['import', 'data', 'tasks', 'tasks.csv', '--definitions', 'definitions.mjs', '--create']);
     expectOutput(run(command, ['rows', 'data', 'tasks', '--json']), '{"id":"t1","done":true}');
   });
+  check('its command finds the SQL parser', () => {
+    const command = join(folder, 'node_modules/.bin/memoir');
+    expectOutput(run(command, ['sql', 'data', 'select count(*) as n from tasks', '--json']), '{"n":1}');
+  });
   checkTypes('on Node');
 }
 

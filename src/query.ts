@@ -16,4 +16,4 @@ export type { Plan, Read } from './query/engine/plan-types.js';
 export { planRead } from './query/engine/planner.js';
 export { compileRead, type FindRows } from './query/engine/read.js';
 export { Run } from './query/engine/run.js';
-export { compareValues, idOfAll } from './query/engine/values.js';
+export { compareValues, compilePath, idOfAll } from './query/engine/values.js';

@@ -11,6 +11,7 @@ import { lockCommand } from './commands/lock.js';
 import { logCommand } from './commands/log.js';
 import { repairCommand } from './commands/repair.js';
 import { rowsCommand } from './commands/rows.js';
+import { sqlCommand } from './commands/sql.js';
 import { studioCommand } from './commands/studio.js';
 import { undoCommand } from './commands/undo.js';
 import { verifyCommand } from './commands/verify.js';
@@ -21,6 +22,7 @@ import type { Terminal } from './output/terminal.js';
 const COMMANDS = [
   infoCommand,
   rowsCommand,
+  sqlCommand,
   historyCommand,
   logCommand,
   diffCommand,

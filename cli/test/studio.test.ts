@@ -85,6 +85,19 @@ it('memoir studio keeps the history when values are erased', { timeout: 60_000 }
   await store.close();
 });
 
+it('memoir studio answers SQL at any moment', { timeout: 60_000 }, async () => {
+  const dir = join(scratch(), 'data');
+  await writeTasks(dir);
+  const { get, stop } = await studio(dir);
+  const ask = async (text: string, at = '') =>
+    JSON.parse(await get(`/sql?${new URLSearchParams({ text, at }).toString()}`));
+  const open = 'select count(*) as open from tasks where not done';
+  expect(await ask(open, '2')).toEqual({ offset: 2, columns: ['open'], rows: [[['open', 2]]], hasMore: false });
+  expect(await ask(open)).toMatchObject({ offset: 3, rows: [[['open', 1]]] });
+  expect((await ask('delete from tasks')).problem).toContain('line 1, column 1: DELETE is not supported');
+  await stop();
+});
+
 it('memoir studio says what is wrong with a folder', async () => {
   expect(await memoir('studio', scratch())).toMatchObject({ code: 3 });
 });

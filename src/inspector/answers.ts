@@ -28,6 +28,7 @@ export interface Schema {
   readonly schemaId: string;
   readonly title: string;
   readonly canUndo: boolean;
+  readonly hasSql: boolean;
   readonly tables: readonly TableInfo[];
   /** The names of the program's queries. */
   readonly queries: readonly string[];
@@ -161,6 +162,16 @@ export interface QueryAnswer {
   readonly length: number;
 }
 
+/** The first rows of the result of a statement, or why there is none. */
+export type SqlAnswer =
+  | {
+      readonly offset: number;
+      readonly columns: readonly string[];
+      readonly rows: readonly Fields[];
+      readonly hasMore: boolean;
+    }
+  | { readonly problem: string };
+
 /** Sizes, and who reads the store. */
 export interface ActivityAnswer extends Bounds {
   readonly tables: readonly TableSize[];
@@ -220,6 +231,7 @@ export interface Answers {
   readonly batch: BatchAnswer;
   readonly find: FindAnswer;
   readonly query: QueryAnswer;
+  readonly sql: SqlAnswer;
   readonly activity: ActivityAnswer;
   readonly undo: { readonly offset: number };
 }

@@ -4,6 +4,7 @@ import type { MemoirError } from '../index.js';
 import type { Answers, Bounds } from './answers.js';
 import { RequestProblem, type RequestParameters } from './request-parameters.js';
 import type { Moment, Source } from './source.js';
+import type { SqlRunner } from './sql-runner.js';
 
 /** What one inspector shows. */
 export interface Inspected {
@@ -14,6 +15,7 @@ export interface Inspected {
   readonly actor: ((request: IncomingMessage) => string | undefined) | undefined;
   readonly queries: ReadonlyMap<string, (moment: Moment) => unknown>;
   readonly projections: ReadonlyMap<string, InspectedProjection>;
+  readonly sql: SqlRunner | undefined;
 }
 
 /** A projection that follows the store. */

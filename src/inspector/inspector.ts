@@ -11,6 +11,7 @@ import {
 import type { Inspected, InspectedProjection } from './inspected.js';
 import { handleRequest } from './request-handler.js';
 import type { Moment, Source } from './source.js';
+import type { SqlRunner } from './sql-runner.js';
 
 /** Options of `inspector`. */
 export interface InspectorOptions<S extends Tables> {
@@ -24,12 +25,14 @@ export interface InspectorOptions<S extends Tables> {
   readonly queries?: Readonly<Record<string, (view: View<S>) => unknown>>;
   /** Projections that follow the store, from `project`, by name. The page shows their progress and parked batches. */
   readonly projections?: Readonly<Record<string, Pick<ProjectedStore<Tables>, 'head' | 'lag' | 'failure' | 'parked'>>>;
+  /** Answers the statements of the SQL tab. `memoir studio` passes it; without it, the tab points to that command. */
+  readonly sql?: SqlRunner;
 }
 
 /** Handles a request as `node:http`, Express and similar frameworks pass it. */
 export type InspectorHandler = (request: IncomingMessage, response: ServerResponse) => void;
 
-const OPTIONS = ['title', 'allowUndo', 'actor', 'queries', 'projections'];
+const OPTIONS = ['title', 'allowUndo', 'actor', 'queries', 'projections', 'sql'];
 
 /**
  * Creates a web page that shows a store: its tables and their history at any moment, the log, and who reads it. Mount
@@ -62,12 +65,16 @@ export function inspector<S extends Tables, E extends EventSchemas>(
   const unknown = Object.keys(options).find((name) => !OPTIONS.includes(name));
   if (unknown !== undefined)
     throw new MemoirError('OptionInvalid', `inspector has no option ${unknown}: use ${OPTIONS.join(', ')}`);
-  const { title = 'memoir', allowUndo = false, actor, queries = {}, projections = {} } = options;
+  const { title = 'memoir', allowUndo = false, actor, queries = {}, projections = {}, sql } = options;
   const source = store as unknown as Source;
   if (allowUndo && typeof source.undo !== 'function')
     throw new MemoirError('OptionInvalid', 'allowUndo needs a store that can be written, and this one is read-only');
   const inspected: Inspected = {
-    ...{ source, title, canUndo: allowUndo, actor },
+    source,
+    title,
+    canUndo: allowUndo,
+    actor,
+    sql,
     queries: new Map(Object.entries(queries) as [string, (moment: Moment) => unknown][]),
     projections: new Map<string, InspectedProjection>(Object.entries(projections)),
   };

@@ -9,6 +9,7 @@ import { momentAnswer, schemaAnswer } from './answers/moment.js';
 import { queryAnswer } from './answers/query.js';
 import { rowAnswer, valueAnswer } from './answers/row.js';
 import { rowsAnswer } from './answers/rows.js';
+import { sqlAnswer } from './answers/sql.js';
 import { undoAnswer } from './answers/undo.js';
 import type { Answers } from './answers.js';
 import type { Answer, Inspected, RequestContext } from './inspected.js';
@@ -26,6 +27,7 @@ const ANSWERS: { readonly [N in keyof Answers]: Answer<N> } = {
   batch: batchAnswer,
   find: findAnswer,
   query: queryAnswer,
+  sql: sqlAnswer,
   activity: activityAnswer,
   undo: undoAnswer,
 };

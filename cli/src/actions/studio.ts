@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 
 import type { FollowingStore, Tables } from 'memoir';
-import { inspector, serveInspector, type InspectorHandler } from 'memoir/inspector';
+import { inspector, serveInspector, type InspectorHandler, type SqlRunner } from 'memoir/inspector';
 
 import { failureOf } from '../error-report.js';
 import { isMemoirError } from '../failure.js';
@@ -103,7 +103,12 @@ async function openFolder(terminal: Terminal, dir: string, { keep, definitions }
   const source = await Source.open(terminal, dir, definitions);
   const store = await source.follow(keep);
   terminal.progress('');
-  return { store, handler: inspector(store, { title: dir }), schema: schemaText(source.summary) };
+  const sql: SqlRunner = async (text, view) => {
+    const { prepare } = await import('../sql/prepare.js');
+    const prepared = await prepare(text, source.schema.tables);
+    return { columns: prepared.columns.map(({ name }) => name), rows: prepared.rows(view) };
+  };
+  return { store, handler: inspector(store, { title: dir, sql }), schema: schemaText(source.summary) };
 }
 
 function schemaText(summary: Parameters<typeof schemasOf>[0]): string {

@@ -84,11 +84,15 @@ export class Source {
     for await (const batch of this.#library.memoir.readLog(options)) yield batch;
   }
 
+  /** Calls `use` with the state after a batch; by default, after the newest. */
+  async view<A>(at: number | undefined, use: (view: object) => Promise<A>): Promise<A> {
+    return this.#reading((store) => use(at === undefined ? store.now() : store.asOf(at)));
+  }
+
   /** Calls `use` with the rows of a table after a batch; by default, after the newest. */
   async rows<A>(table: string, at: number | undefined, use: (rows: Iterable<Row>) => Promise<A>): Promise<A> {
-    return this.#reading(async (store) => {
-      const view = (at === undefined ? store.now() : store.asOf(at)) as unknown as TablesOfRows;
-      const reader = view[table];
+    return this.view(at, async (view) => {
+      const reader = (view as TablesOfRows)[table];
       if (reader === undefined) throw new Failure(EXIT.usage, `the definitions have no table ${table}`);
       return await use(reader.scan());
     });

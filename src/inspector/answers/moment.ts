@@ -7,10 +7,14 @@ import { readAt, sizesIn, tableIn, type Source } from '../source.js';
 import { batchLine } from './batches.js';
 
 /** The tables with their keys and indexes, and the queries. */
-export const schemaAnswer: Answer<'schema'> = async ({ source, title, canUndo, queries }) => {
+export const schemaAnswer: Answer<'schema'> = async ({ source, title, canUndo, queries, sql }) => {
   const { tables } = source.stats();
   return readAt(source, source.head, (moment) => ({
-    ...{ title, canUndo, queries: [...queries.keys()], schemaId: schemaId(tables) },
+    title,
+    canUndo,
+    hasSql: sql !== undefined,
+    queries: [...queries.keys()],
+    schemaId: schemaId(tables),
     tables: Object.keys(tables).map((name): TableInfo => {
       const table = tableIn(moment, name);
       const indexes = Object.keys(tables[name]!.indexes).filter((index) => index !== 'primaryKey');

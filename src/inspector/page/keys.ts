@@ -7,7 +7,7 @@ const KEYS: readonly (readonly [string, string])[] = [
   ['Shift ← →', 'a hundred batches'],
   ['Home End', 'the oldest state, the newest'],
   ['Space', 'play or pause'],
-  ['/', 'filter'],
+  ['/', 'filter, or write SQL'],
   ['↑ ↓ Enter', 'choose a row, open it'],
   ['Esc', 'close the row or batch'],
 ];
@@ -29,8 +29,8 @@ export function listenToKeys(screen: Screen, bar: TimeBar, view: () => Part | un
     const element = target as HTMLElement;
     const isSlider = element.matches('[type=range]');
     if (element.closest('dialog') !== null || ctrlKey || metaKey || altKey) return;
-    if (key === 'Escape' && element.matches('input')) return element.blur();
-    if (!isSlider && element.matches('input, select')) return;
+    if (key === 'Escape' && element.matches('input, textarea')) return element.blur();
+    if (!isSlider && element.matches('input, select, textarea')) return;
     if (key === ' ' && element.matches('button')) return;
     if (!Object.hasOwn(actions, key)) return;
     event.preventDefault();

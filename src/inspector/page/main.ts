@@ -10,6 +10,7 @@ import { hashOf, placeIn, type Place } from './place.js';
 import { QueryView } from './views/query-view.js';
 import { RowPanel } from './views/row-panel.js';
 import type { Part, Screen } from './screen.js';
+import { SqlView } from './views/sql-view.js';
 import { TableView } from './views/table-view.js';
 import { TimeBar } from './views/time-bar.js';
 import { textNodes } from './values.js';
@@ -127,6 +128,7 @@ class Page implements Screen {
   #createView(view: Place['view'], name: string): Part {
     if (view === 'log') return new LogView(this);
     if (view === 'activity') return new ActivityView(this);
+    if (view === 'sql') return new SqlView(this);
     if (view === 'query') return new QueryView(this, name);
     return new TableView(this, name);
   }

@@ -29,7 +29,7 @@ export class Navigation {
     const groups = {
       Tables: tables.map(({ name }) => this.#entry('table', name)),
       Queries: queries.map((name) => this.#entry('query', name)),
-      Store: [this.#entry('log', '', 'Log'), this.#entry('activity', '', 'Activity')],
+      Store: [this.#entry('sql', '', 'SQL'), this.#entry('log', '', 'Log'), this.#entry('activity', '', 'Activity')],
     };
     this.#entries = Object.values(groups).flat();
     const shown = Object.entries(groups).filter(([, entries]) => entries.length > 0);

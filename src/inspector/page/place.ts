@@ -1,6 +1,6 @@
 /** What the page shows. It is kept in the address, so that a reload, a bookmark or the back button brings it back. */
 export interface Place {
-  readonly view: 'table' | 'query' | 'log' | 'activity';
+  readonly view: 'table' | 'query' | 'sql' | 'log' | 'activity';
   /** The table or query. */
   readonly name: string;
   /** The offset whose state is shown; undefined for the newest, as it changes. */
@@ -10,6 +10,8 @@ export interface Place {
   readonly index: string;
   readonly sort: string;
   readonly reverse: boolean;
+  /** The statement of the SQL tab. */
+  readonly sql: string;
   /** The log: only batches of this table, actor and event type. */
   readonly table: string;
   readonly actor: string;
@@ -23,10 +25,11 @@ export function placeIn(hash: string): Place {
   const search = new URLSearchParams(hash.slice(1));
   const text = (name: string): string => search.get(name) ?? '';
   const count = (name: string): number | undefined => (/^\d+$/.test(text(name)) ? Number(text(name)) : undefined);
-  const view = (['query', 'log', 'activity'] as const).find((name) => name === text('view')) ?? 'table';
+  const view = (['query', 'sql', 'log', 'activity'] as const).find((name) => name === text('view')) ?? 'table';
   return {
     ...{ view, name: text('name'), at: count('at') },
     ...{ where: text('where'), index: text('index'), sort: text('sort'), reverse: text('reverse') !== '' },
+    sql: text('sql'),
     ...{ table: text('table'), actor: text('actor'), event: text('event') },
     ...{ row: text('row'), batch: count('batch') },
   };

@@ -59,7 +59,16 @@ export function idOfAll(values: readonly unknown[]): unknown {
   return values.length === 1 ? idOf(values[0]) : plainToJson(values.map((value) => (value === 0 ? 0 : value)));
 }
 
-/** Compiles a path. Inherited properties, and those of arrays, Dates and bytes, are missing. */
+/**
+ * Compiles a path. Inherited properties, and those of arrays, Dates and bytes, are missing.
+ *
+ * @example
+ * ```ts
+ * import { compilePath } from 'memoir/query';
+ *
+ * console.log(compilePath(['address', 'city'])({ address: { city: 'Paris' } })); // Paris
+ * ```
+ */
 export function compilePath(path: Path): (row: unknown) => unknown {
   const [first = ''] = path;
   if (path.length !== 1 || first in Object.prototype || first === 'length') return (row) => path.reduce(fieldOf, row);

@@ -1,10 +1,12 @@
 import * as t from 'io-ts';
-import { createStore, table } from 'memoir';
-import { inspector, serveInspector } from 'memoir/inspector';
+import { createStore, describeSchema, table } from 'memoir';
+import { inspector, serveInspector, type SqlRunner } from 'memoir/inspector';
 import { chromium, type Browser, type Page } from 'playwright';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { createInspectedStore, HOSTILE, serve, serveStore } from '../../support/inspected-store.js';
+import { parseSchema } from '../../../cli/src/data/schema.js';
+import { prepare } from '../../../cli/src/sql/prepare.js';
+import { createInspectedStore, HOSTILE, serve, serveStore, tables } from '../../support/inspected-store.js';
 
 let browser: Browser;
 
@@ -203,5 +205,53 @@ describe('the page', () => {
     await first.close();
     await using _second = await serveInspector(handler, { port: Number(new URL(first.url).port) });
     await see(page, 'Open the whole URL');
+  });
+});
+
+describe('the SQL tab', () => {
+  const sql: SqlRunner = async (text, view) => {
+    const prepared = await prepare(text, parseSchema(describeSchema({ tables })).tables);
+    return { columns: prepared.columns.map(({ name }) => name), rows: prepared.rows(view) };
+  };
+
+  async function run(page: Page, text: string): Promise<void> {
+    await page.getByRole('button', { name: 'SQL' }).click();
+    await page.getByLabel('Statement').fill(text);
+    await page.keyboard.press('Control+Enter');
+  }
+
+  it('follows the slider and the program, and keeps its statement in the address', async () => {
+    const { page, store } = await open({ sql });
+    await run(page, 'select count(*) as n from tasks');
+    await rowOf(page, '249').waitFor();
+    await page.keyboard.type(' where');
+    await page.getByRole('slider').press('ArrowLeft');
+    await rowOf(page, '250').waitFor();
+    expect(await page.getByLabel('Statement').inputValue()).toBe('select count(*) as n from tasks where');
+    await page.keyboard.press('End');
+    store.transact((tx) => tx.tasks.delete('t0009'));
+    await rowOf(page, '248').waitFor();
+    await page.reload();
+    await rowOf(page, '248').waitFor();
+  });
+
+  it('shows values, names and refusals as text, and only the first rows', async () => {
+    const { page } = await open({ sql });
+    await run(page, 'select title as "<img src=x>" from tasks');
+    await see(page, 'The first 200 rows');
+    expect(await page.locator('th').textContent()).toBe('<img src=x>');
+    await rowOf(page, HOSTILE).waitFor();
+    expect(await page.locator('img').count()).toBe(0);
+    await run(page, 'select "<img src=x>" from tasks');
+    await see(page, 'line 1, column 8: there is no column <img src=x>');
+    expect(await page.locator('img, tbody').count()).toBe(0);
+    await run(page, `select '${'é'.repeat(3000)}'`);
+    await see(page, 'too long for this page');
+  });
+
+  it('says what to do where there is no parser', async () => {
+    const { page } = await open();
+    await page.getByRole('button', { name: 'SQL' }).click();
+    await see(page, 'Run "memoir studio ./data"');
   });
 });

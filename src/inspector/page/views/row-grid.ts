@@ -7,6 +7,8 @@ const COLUMNS_MAX = 40;
 
 interface RowGridOptions {
   readonly keyFields: readonly string[];
+  /** The columns that are shown even without rows. Default: the fields of the key. */
+  readonly columns?: readonly string[];
   readonly sort?: (field: string) => void;
   readonly open?: (key: string) => void;
 }
@@ -29,7 +31,7 @@ export class RowGrid {
 
   constructor(options: RowGridOptions) {
     this.#options = options;
-    this.#columns = options.keyFields;
+    this.#columns = options.columns ?? options.keyFields;
     this.element.onkeydown = (event) => moveFocus(event);
   }
 

@@ -1,0 +1,50 @@
+import { Source } from '../data/source.js';
+import { EXIT, Failure } from '../failure.js';
+import { LineWriter, type Terminal } from '../output/terminal.js';
+import { printTable, textOf } from '../output/text-table.js';
+import { jsonRow } from '../sql/json-row.js';
+import { LIMITS } from '../sql/limits.js';
+import { prepare } from '../sql/prepare.js';
+
+interface Options {
+  readonly at?: string;
+  readonly maxSteps?: number;
+  readonly definitions?: string;
+  readonly json?: boolean;
+}
+
+export async function runSql(terminal: Terminal, dir: string, statement: string, options: Options): Promise<void> {
+  const source = await Source.open(terminal, dir, options.definitions);
+  const prepared = await prepare(statement === '-' ? await readStatement(terminal) : statement, source.schema.tables);
+  const at = options.at === undefined ? undefined : await source.offsetAt(options.at);
+  await source.view(at, async (view) => {
+    const rows = prepared.rows(view, options.maxSteps);
+    const names = prepared.columns.map(({ name }) => name);
+    if (options.json !== true) return void (await printTable(terminal, names, cellsOf(rows)));
+    const [lines, toJson] = [new LineWriter(terminal), jsonRow(prepared.columns)];
+    for (const row of rows) await lines.line(toJson(row));
+    await lines.end();
+  });
+}
+
+/** Reads standard input, but no further than is needed to see that it is too long. */
+async function readStatement({ input }: Terminal): Promise<string> {
+  const decoder = new TextDecoder('utf-8', { fatal: true });
+  let text = '';
+  const decode = (bytes?: Uint8Array): string => {
+    try {
+      return decoder.decode(bytes, { stream: bytes !== undefined });
+    } catch {
+      throw new Failure(EXIT.usage, 'the statement is not in UTF-8');
+    }
+  };
+  for await (const bytes of input) {
+    text += decode(bytes);
+    if (text.length > LIMITS.length) return text;
+  }
+  return text + decode();
+}
+
+function* cellsOf(rows: Iterable<readonly unknown[]>): Generator<readonly string[]> {
+  for (const row of rows) yield row.map(textOf);
+}

@@ -1,0 +1,31 @@
+import { Command } from 'commander';
+
+import { lazyAction } from '../lazy-action.js';
+import { countOption, definitionsOption, jsonOption } from '../options/command-options.js';
+import { examples } from '../options/examples.js';
+import type { Terminal } from '../output/terminal.js';
+
+const SQL_HELP = `SQL: one SELECT, with inner and left joins; WHERE with IN, BETWEEN, LIKE, EXISTS and IN (SELECT …);
+arithmetic; DISTINCT; GROUP BY with count, sum, avg, min and max; HAVING, ORDER BY, LIMIT and OFFSET.
+A field within an object is address.city. Put text and times in single quotes, and unusual names in double quotes.`;
+
+export function sqlCommand(terminal: Terminal): Command {
+  return new Command('sql')
+    .description('Answer a SELECT from the tables, as they are or as they were.')
+    .argument('<data>', 'the data folder')
+    .argument('<select>', 'the statement, or - to read it from standard input')
+    .option('--at <offset|time>', 'the tables after this batch, or at this time')
+    .addOption(countOption('--max-steps <steps>', 'the limit of work, about one step for each row that is read'))
+    .addOption(definitionsOption())
+    .addOption(jsonOption())
+    .addHelpText('after', `\n${SQL_HELP}`)
+    .addHelpText(
+      'after',
+      examples({
+        'Count by group': 'memoir sql ./data "select queue, count(*) from tasks group by queue"',
+        'As it was yesterday at noon': `memoir sql ./data "select * from tasks where id = 't1'" --at 2026-03-01T12:00`,
+        'From a file, for another program': 'memoir sql ./data - --json < report.sql',
+      }),
+    )
+    .action(lazyAction(terminal, async () => (await import('../actions/sql.js')).runSql));
+}

@@ -1,0 +1,99 @@
+import type { SqlAnswer } from '../../answers.js';
+import { ask, Newest } from '../client.js';
+import { button, countOf, h } from '../dom.js';
+import type { Part, Screen } from '../screen.js';
+import { textNodes } from '../values.js';
+import { RowGrid } from './row-grid.js';
+
+/** A statement is sent in the URL, and Node takes 16 KiB with all headers. */
+const ENCODED_LENGTH_MAX = 12_000;
+
+const WITHOUT_SQL =
+  'SQL comes with the command line, and this page is served by your program. ' +
+  'Run "memoir studio ./data" on its data folder to get this page with SQL, or "memoir sql ./data" in a terminal. ' +
+  'Both work while the program runs.';
+
+/** A statement, and its result at the moment. */
+export class SqlView implements Part {
+  readonly element = h('section', { className: 'view', ariaLabel: 'SQL' });
+  readonly #screen: Screen;
+  readonly #editor = h('textarea', { rows: 4, ariaLabel: 'Statement', spellcheck: false });
+  readonly #status = h('span', { className: 'dim', role: 'status' });
+  readonly #loads: Newest;
+  #output = note('');
+  /** The grid stays while the columns do, so that it keeps its scroll position. */
+  #grid: { readonly columns: string; readonly grid: RowGrid } | undefined;
+  /** The statement of the address. What has been typed since stays when the moment changes. */
+  #statement = '';
+
+  constructor(screen: Screen) {
+    this.#screen = screen;
+    this.#loads = new Newest((error) => screen.fail(error));
+    const { hasSql, tables } = screen.schema;
+    if (!hasSql) {
+      this.element.append(note(WITHOUT_SQL));
+      return;
+    }
+    this.#editor.placeholder = `select * from ${tables[0]?.name ?? 'tasks'} limit 10`;
+    this.#editor.onkeydown = (event) => {
+      if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey)) return;
+      event.preventDefault();
+      this.#run();
+    };
+    const run = button('Run', 'Run (Ctrl+Enter)', () => this.#run());
+    const bar = h('div', { className: 'bar statement' }, this.#editor, run);
+    this.element.append(bar, this.#output, h('footer', {}, this.#status));
+  }
+
+  update(): void {
+    const { place, schema } = this.#screen;
+    if (!schema.hasSql) return;
+    if (place.sql !== this.#statement) this.#editor.value = this.#statement = place.sql;
+    this.#loads.run(async () => {
+      const text = this.#statement;
+      if (text.trim() === '')
+        return this.#show(note('Write a SELECT, and press Ctrl+Enter. Its result follows the slider.'), '');
+      if (new URLSearchParams({ text }).toString().length > ENCODED_LENGTH_MAX)
+        return this.#showAnswer({ problem: 'The statement is too long for this page: use "memoir sql".' });
+      this.#showAnswer(await ask('sql', { text, at: this.#screen.at }));
+    });
+  }
+
+  focusFilter(): void {
+    this.#editor.focus();
+  }
+
+  #run(): void {
+    const sql = this.#editor.value;
+    if (sql === this.#statement) return this.update();
+    this.#status.textContent = 'Running…';
+    this.#screen.go({ sql });
+  }
+
+  #showAnswer(answer: SqlAnswer): void {
+    if ('problem' in answer) {
+      const lines = answer.problem.split('\n').flatMap((line) => [...textNodes(line), '\n']);
+      return this.#show(h('pre', { className: 'refusal', role: 'alert' }, ...lines), '');
+    }
+    const { columns, rows, hasMore } = answer;
+    const id = JSON.stringify(columns);
+    if (this.#grid?.columns !== id) this.#grid = { columns: id, grid: new RowGrid({ keyFields: [], columns }) };
+    const { grid } = this.#grid;
+    grid.show(
+      rows.map((fields) => ({ key: '', fields })),
+      { empty: 'The statement finds nothing at this moment.' },
+    );
+    const count = countOf(rows.length, 'row');
+    this.#show(grid.element, hasMore ? `The first ${count}. Use OFFSET, or "memoir sql", for the rest.` : count);
+  }
+
+  #show(output: HTMLElement, status: string): void {
+    if (output !== this.#output) this.#output.replaceWith(output);
+    this.#output = output;
+    this.#status.textContent = status;
+  }
+}
+
+function note(text: string): HTMLElement {
+  return h('div', { className: 'grid' }, h('p', { className: 'empty' }, text));
+}
