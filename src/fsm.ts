@@ -3,6 +3,7 @@ export { commandOn, type DefineCommand, type DefineCommands } from './fsm/define
 export type {
   Answer,
   AnswerOf,
+  CallAnswer,
   CallInfo,
   Command,
   CommandOptions,

@@ -4,5 +4,5 @@ export type { Problem, ProblemReason } from './protocol/problem.js';
 export type { RequestHead } from './server/http/exchange.js';
 export type { ServerLimits } from './server/limits.js';
 export type { Authenticate, Login } from './server/login.js';
-export type { CommandRetention, ServeOptions } from './server/options.js';
+export type { CommandRetention, Forward, Propose, ServeOptions } from './server/options.js';
 export { serve, type ServerHandler } from './server/serve.js';

@@ -1,9 +1,12 @@
 import { MemoirError } from '../index.js';
 
 // Layout of an encoded command: format (1 byte), version of the input (2, little-endian), time of proposal (8,
-// float64), length of the name (1), name (UTF-8), input (as encoded by a `ValueCoder`).
+// float64), length of the name (1), name (UTF-8), input (as encoded by a `ValueCoder`). Format 2 has a call
+// between the name and the input, after its length (4, little-endian).
 
 const FORMAT = 1;
+const FORMAT_WITH_CALL = 2;
+const LENGTH_BYTES = 4;
 const VERSION_AT = 1;
 const TIME_AT = 3;
 const NAME_AT = 12;
@@ -16,33 +19,47 @@ export interface EncodedCommand {
   /** When it was proposed, in milliseconds since 1970. */
   readonly at: number;
   readonly input: Uint8Array;
+  /** The encoded call of a command that has come through a server. */
+  readonly call?: Uint8Array | undefined;
 }
 
 const encoder = new TextEncoder();
 
 /** @throws `OptionInvalid` if `at` is not a valid time */
-export function encodeCommand({ name, version, at, input }: EncodedCommand): Uint8Array {
+export function encodeCommand({ name, version, at, input, call }: EncodedCommand): Uint8Array {
   if (!isTime(at)) throw new MemoirError('OptionInvalid', `at must be a time in whole ms since 1970, got ${at}`);
   const text = encoder.encode(name);
-  const bytes = new Uint8Array(NAME_AT + text.length + input.length);
+  const nameEnd = NAME_AT + text.length;
+  const inputAt = call === undefined ? nameEnd : nameEnd + LENGTH_BYTES + call.length;
+  const bytes = new Uint8Array(inputAt + input.length);
   const view = new DataView(bytes.buffer);
-  bytes[0] = FORMAT;
+  bytes[0] = call === undefined ? FORMAT : FORMAT_WITH_CALL;
   view.setUint16(VERSION_AT, version, true);
   view.setFloat64(TIME_AT, at, true);
   bytes[NAME_AT - 1] = text.length;
   bytes.set(text, NAME_AT);
-  bytes.set(input, NAME_AT + text.length);
+  if (call !== undefined) {
+    view.setUint32(nameEnd, call.length, true);
+    bytes.set(call, nameEnd + LENGTH_BYTES);
+  }
+  bytes.set(input, inputAt);
   return bytes;
 }
 
 /** Returns undefined if the bytes are not an encoded command. */
 export function decodeCommand(bytes: Uint8Array): EncodedCommand | undefined {
-  if (!(bytes instanceof Uint8Array) || bytes.length < NAME_AT || bytes[0] !== FORMAT) return undefined;
+  if (!(bytes instanceof Uint8Array) || bytes.length < NAME_AT) return undefined;
   const at = timeIn(bytes);
   const end = NAME_AT + bytes[NAME_AT - 1]!;
   if (end > bytes.length || !isTime(at)) return undefined;
   const name = nameIn(bytes, end);
-  return { name, version: bytes[VERSION_AT]! | (bytes[VERSION_AT + 1]! << 8), at, input: bytes.subarray(end) };
+  const version = bytes[VERSION_AT]! | (bytes[VERSION_AT + 1]! << 8);
+  if (bytes[0] === FORMAT) return { name, version, at, input: bytes.subarray(end) };
+  const callAt = end + LENGTH_BYTES;
+  if (bytes[0] !== FORMAT_WITH_CALL || callAt > bytes.length) return undefined;
+  const inputAt = callAt + new DataView(bytes.buffer, bytes.byteOffset).getUint32(end, true);
+  if (inputAt > bytes.length) return undefined;
+  return { name, version, at, input: bytes.subarray(inputAt), call: bytes.subarray(callAt, inputAt) };
 }
 
 function isTime(at: number): boolean {

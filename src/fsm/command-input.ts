@@ -53,6 +53,11 @@ export class CommandInputCoder {
     return this.#proposed.encode(input);
   }
 
+  /** Encodes an input on which the schema has run already. */
+  encodeOutput(input: unknown): Uint8Array {
+    return this.#current.encode(input);
+  }
+
   /**
    * @param version from 1 to the current version
    * @throws `Damaged`, `ImpureFold`, and what upcasts throw

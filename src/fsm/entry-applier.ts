@@ -1,9 +1,13 @@
 import { equalPlain, isStackFull, MemoirError, purely, messageOf } from '../index.js';
 import type { Batch, ByteCodec, Meta, Store, Tables, Transaction } from '../index.js';
+import { callInfo } from '../protocol/caller.js';
+import { SESSIONS } from '../protocol/session-table-names.js';
+import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';
 import { CommandInputCoder } from './command-input.js';
 import { rejectionReason } from './rejection.js';
+import { idOfCall, metaOfCall, refusalAfter, runOnce, type Call, type CallResult } from './run-once.js';
 import { SETUP_COMMANDS, type StoreSetup } from './setup.js';
 import type { Answer, Command, Entry, EntryInfo } from './types.js';
 
@@ -39,14 +43,29 @@ interface EntryMeta {
 
 interface DecodedCommand extends EncodedCommand {
   readonly value: unknown;
+  readonly decodedCall: Call | undefined;
+}
+
+interface Committed {
+  readonly offset: number;
+  readonly result: unknown;
 }
 
 type Run = (tx: Transaction<Tables>, input: unknown) => unknown;
+
+/** Ends the transaction of a call that is repeated or early, whose batch has another `meta`. */
+class NotRun extends Error {
+  constructor(readonly result: CallResult) {
+    super('the command was not run');
+  }
+}
 
 /** Applies entries to a store. Each entry becomes one batch, whatever its outcome. */
 export class EntryApplier {
   readonly #parts: EntryApplierParts;
   readonly #inputs: ReadonlyMap<string, CommandInputCoder>;
+  readonly #calls = callCoder();
+  #foundSessions = false;
   #halted: MemoirError | undefined;
 
   constructor(parts: EntryApplierParts) {
@@ -73,10 +92,14 @@ export class EntryApplier {
     this.#halted = undefined;
   }
 
-  encode(name: string, input: unknown, at: number): Uint8Array {
+  /** @param call of a command from a server, which has checked the input. With a refusal, there is no input. */
+  encode(name: string, input: unknown, at: number, call?: Call): Uint8Array {
     const inputs = this.#inputs.get(name);
     if (inputs === undefined) throw new MemoirError('OptionInvalid', this.#unknown(name));
-    return encodeCommand({ name, version: inputs.version, at, input: inputs.encode(input) });
+    const { version } = inputs;
+    if (call === undefined) return encodeCommand({ name, version, at, input: inputs.encode(input) });
+    const bytes = call.refusal === undefined ? inputs.encodeOutput(input) : new Uint8Array();
+    return encodeCommand({ name, version, at, input: bytes, call: this.#calls.encode(call) });
   }
 
   apply(entry: Entry): Answer<unknown> {
@@ -98,7 +121,9 @@ export class EntryApplier {
       const { offset } = this.#append({ index, term, outcome: 'skipped' }, before);
       return { status: 'skipped', index, offset, message: command };
     }
-    return this.#run(command, { index, term, at: Math.max(before, command.at) });
+    const info = { index, term, at: Math.max(before, command.at) };
+    const call = command.decodedCall;
+    return call === undefined ? this.#run(command, info) : this.#runCall(command, call, info);
   }
 
   /**
@@ -116,14 +141,17 @@ export class EntryApplier {
   #decode({ index, data }: Entry): DecodedCommand | string {
     const encoded = decodeCommand(data);
     if (encoded === undefined) return 'its data is not an encoded command';
-    const { name, version, at, input } = encoded;
+    const { name, version, at, input, call } = encoded;
     const inputs = this.#inputs.get(name);
     if (inputs === undefined) return this.#unknown(name);
     if (version < 1 || version > inputs.version)
       return `unknown version ${version} of the command ${name}: the newest is ${inputs.version}`;
+    if (call !== undefined && !this.#hasSessions()) return 'it comes from a server, and needs the sessionTables';
     try {
+      const decodedCall = call && this.#calls.decode(call);
+      const value = decodedCall?.refusal === undefined ? inputs.decode(version, input) : undefined;
       // No spread: V8 (Node 20) creates a new hidden class whenever a field is added to a copied object.
-      return { name, version, at, input, value: inputs.decode(version, input) };
+      return { name, version, at, input, value, decodedCall };
     } catch (error) {
       if (isImpure(error)) throw this.#halt(error);
       if (isStackFull(error)) throw this.#overflow(index, name);
@@ -131,32 +159,69 @@ export class EntryApplier {
     }
   }
 
+  #hasSessions(): boolean {
+    return (this.#foundSessions ||= this.#parts.store.read((view) => SESSIONS in view));
+  }
+
   #run(command: DecodedCommand, info: EntryInfo): Answer<unknown> {
-    const { store, setup, setTime, purityCheckEvery } = this.#parts;
-    const { name, value } = command;
+    const { name } = command;
     const { index, term, at } = info;
+    // Sorted, as it is when it has been decoded: commands see it in the events of streams.
+    const meta = { command: name, index, outcome: 'accepted', term };
+    const done = this.#transact(
+      command,
+      info,
+      meta,
+      this.#handlerOf(name, index, () => info),
+    );
+    if ('offset' in done) return { status: 'accepted', index, offset: done.offset, value: done.result };
+    const { code, message, data } = rejectionReason(done.error);
+    const { offset } = this.#append({ index, term, outcome: 'rejected', command: name, code }, at);
+    return { status: 'rejected', index, offset, code, message, ...(data !== undefined && { data }) };
+  }
+
+  /** Runs a command from a server once, and records its outcome. @param message of the error that has refused it */
+  #runCall(command: DecodedCommand, call: Call, info: EntryInfo, message?: string): Answer<unknown> {
+    const { name } = command;
+    const { index, term, at } = info;
+    const handler = this.#handlerOf(name, index, () => callInfo(call.user, idOfCall(call), at, index, term));
+    const meta = { ...metaOfCall(name, call), index, outcome: call.refusal ? 'rejected' : 'accepted', term };
+    const done = this.#transact(command, info, meta, (tx, input) => {
+      const result = runOnce(tx, call, () => handler(tx, input));
+      if (result.kind !== 'new') throw new NotRun(result);
+      return result;
+    });
+    if ('offset' in done) return answerOf(done.result as CallResult, index, done.offset, message);
+    const { error } = done;
+    const refusal = error instanceof NotRun ? undefined : refusalAfter(call, error);
+    if (refusal !== undefined)
+      return this.#runCall(command, { ...call, refusal }, info, message ?? rejectionReason(error).message);
+    const { offset } = this.#append({ index, term, outcome: 'skipped', command: name }, at);
+    if (error instanceof NotRun) return answerOf(error.result, index, offset);
+    return { status: 'skipped', index, offset, message: `its outcome cannot be stored: ${messageOf(error)}` };
+  }
+
+  /** Commits the batch of an entry, or returns the error that has undone it on every node. */
+  #transact(command: DecodedCommand, { index, at }: EntryInfo, meta: Meta, run: Run): Committed | { error: unknown } {
+    const { store, setup, setTime, purityCheckEvery } = this.#parts;
     setTime(at);
     setup.adoptLimits();
-    const run = this.#handlerOf(name, info);
     const progress = { hasStarted: false };
     const body = (tx: Transaction<Tables>): unknown => {
       progress.hasStarted = true;
-      return run(tx, value);
+      return run(tx, command.value);
     };
-    // Sorted, as it is when it has been decoded: commands see it in the events of streams.
-    const options = { id: idOf(index), meta: { command: name, index, outcome: 'accepted', term }, evenEmpty: true };
+    const options = { id: idOf(index), meta, evenEmpty: true };
     try {
-      if (purityCheckEvery > 0 && index % purityCheckEvery === 0) this.#checkPurity(run, command, options);
-      const { offset, result } = store.transact(body as never, options) as { offset: number; result: unknown };
-      return { status: 'accepted', index, offset, value: result };
+      if (purityCheckEvery > 0 && index % purityCheckEvery === 0 && command.value !== undefined)
+        this.#checkPurity(run, command, options);
+      return store.transact(body as never, options) as Committed;
     } catch (error) {
-      const reason = this.#reasonToHalt(error, index, name);
+      const reason = this.#reasonToHalt(error, index, command.name);
       if (reason !== undefined) throw reason;
       // An error of the store, such as `HistoryFull`, may occur on this node only, so it must not become an answer.
       if (!progress.hasStarted) throw error;
-      const { code, message, data } = rejectionReason(error);
-      const { offset } = this.#append({ index, term, outcome: 'rejected', command: name, code }, at);
-      return { status: 'rejected', index, offset, code, message, ...(data !== undefined && { data }) };
+      return { error };
     }
   }
 
@@ -178,11 +243,11 @@ export class EntryApplier {
     return undefined;
   }
 
-  #handlerOf(name: string, info: EntryInfo): Run {
+  #handlerOf(name: string, index: number, infoOfRun: () => EntryInfo): Run {
     const { commands, development, guard } = this.#parts;
     const { handler } = commands.get(name)!;
-    const run: Run = (tx, input) => guard.run(name, info.index, () => handler(tx, input as never, info));
-    return development ? (tx, input) => purely(`${name}, entry ${info.index},`, () => run(tx, input)) : run;
+    const run: Run = (tx, input) => guard.run(name, index, () => handler(tx, input as never, infoOfRun()));
+    return development ? (tx, input) => purely(`${name}, entry ${index},`, () => run(tx, input)) : run;
   }
 
   /** Runs a command twice, decoding its input each time, and undoes it. @throws `ImpureFold` if the results differ */
@@ -229,6 +294,21 @@ export class EntryApplier {
     const known = [...this.#inputs.keys()].filter((one) => !SETUP_COMMANDS.includes(one));
     return `unknown command ${JSON.stringify(name)}: the commands are ${known.join(', ')}`;
   }
+}
+
+function answerOf(
+  { kind, value, refusal }: CallResult,
+  index: number,
+  offset: number,
+  message?: string,
+): Answer<unknown> {
+  const call = refusal === undefined ? { kind } : { kind, refusal };
+  if (kind === 'early')
+    return { status: 'rejected', index, offset, code: 'Conflict', message: 'an earlier command is missing', call };
+  if (refusal === undefined) return { status: 'accepted', index, offset, value, call };
+  const { code, data } = refusal;
+  const text = message ?? refusal.message ?? code;
+  return { status: 'rejected', index, offset, code, message: text, ...(data !== undefined && { data }), call };
 }
 
 /** What the batch of an entry says about it; undefined without a batch. */

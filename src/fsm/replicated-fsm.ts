@@ -4,12 +4,16 @@ import { clock } from './clock.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
 import { INSPECT, readOnlyStore } from './read-only-store.js';
+import type { Call } from './run-once.js';
 import { pendingSetup, type StoreSetup } from './setup.js';
 import type { Answer, Entry, FsmSnapshot, Watched, WaitOptions, WatchOptions } from './types.js';
 import { watch, type View } from './watch.js';
 
 /** Entries applied before subscribers are notified. Until then, the history of the whole group is kept. */
 const GROUP_MAX = 1024;
+
+/** The key of the method by which `serve` encodes a command with its call. */
+export const ENCODE_CALL = Symbol.for('memoir.encodeCall');
 
 export interface FsmParts {
   readonly store: Store<Tables>;
@@ -58,6 +62,10 @@ export class ReplicatedFsm {
 
   encode(name: string, input: unknown, { at = clock.now() }: { readonly at?: number } = {}): Uint8Array {
     return this.#applier.encode(name, input, at);
+  }
+
+  [ENCODE_CALL](name: string, input: unknown, call: Call): Uint8Array {
+    return this.#applier.encode(name, input, clock.now(), call);
   }
 
   *setupEntries(options: { readonly at?: number } = {}): Generator<Uint8Array, void, undefined> {

@@ -1,9 +1,11 @@
 import { MemoirError } from '../index.js';
-import type { Transaction } from '../index.js';
+import type { Meta, Transaction } from '../index.js';
 import { sequenceId, type User } from '../protocol/caller.js';
 import type { Refusal } from '../protocol/commands.js';
+import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../protocol/session-table-names.js';
 import { Rejection, rejectionReason } from './rejection.js';
-import { COMMAND_IDS, OUTCOMES, SESSIONS, type SessionTables, type StoredOutcome } from './session-tables.js';
+import type { SessionTables, StoredOutcome } from './session-tables.js';
+import type { CallAnswer } from './types.js';
 
 interface AnyCall {
   readonly user: User;
@@ -30,10 +32,8 @@ export interface IdCall extends AnyCall {
 
 export type Call = SequenceCall | IdCall;
 
-/** `new`: the outcome was recorded now. `repeated`: it was recorded before. `early`: an earlier command is missing. */
-export interface CallResult extends StoredOutcome {
-  readonly kind: 'new' | 'repeated' | 'early';
-}
+/** What became of a call. */
+export interface CallResult extends CallAnswer, StoredOutcome {}
 
 type Tx = Transaction<SessionTables>;
 
@@ -115,6 +115,19 @@ function repeated(outcome: StoredOutcome | undefined): CallResult {
 export function expiredRefusal(cause: string): Refusal {
   const message = `the command was not run now, and the server no longer knows whether it has run before: ${cause}`;
   return { code: 'OutcomeUnknown', reason: 'CommandExpired', message };
+}
+
+/** The refusal to record after a call has failed; undefined if even the smallest one could not be stored. */
+export function refusalAfter({ refusal }: Call, error: unknown): Refusal | undefined {
+  if (refusal === undefined) return refusalOf(error);
+  // Its data may be too large, or not plain.
+  return refusal.data === undefined ? undefined : { code: refusal.code };
+}
+
+/** A refusal has no `actor`: there is nothing in it that the user could undo. */
+export function metaOfCall(command: string, { user, refusal }: Call): Meta {
+  if (refusal === undefined) return { actor: String(user.id), command };
+  return { code: refusal.code, command, outcome: 'rejected' };
 }
 
 /** What a caller may learn of an error. Its message and fields may name rows that are hidden from the caller. */

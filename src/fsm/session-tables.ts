@@ -4,13 +4,7 @@ import { table } from '../index.js';
 import type { Table, View } from '../index.js';
 import type { User } from '../protocol/caller.js';
 import type { Refusal } from '../protocol/commands.js';
-
-/** A row for each queue of commands. */
-export const SESSIONS = 'memoir.sessions';
-/** The unconfirmed outcomes of queues. A command that was accepted without a value needs no row. */
-export const OUTCOMES = 'memoir.outcomes';
-/** The outcomes of commands with an id. */
-export const COMMAND_IDS = 'memoir.commandIds';
+import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../protocol/session-table-names.js';
 
 /** The value of an accepted command, or the refusal of a rejected one. */
 export interface StoredOutcome {

@@ -9,6 +9,7 @@ import type {
   WrittenOf,
 } from '../index.js';
 import type { Caller, User } from '../protocol/caller.js';
+import type { Refusal } from '../protocol/commands.js';
 
 /** An entry of the replicated log. */
 export interface Entry {
@@ -80,9 +81,23 @@ export type AnswerOf<C> = {
   [N in keyof C]: C[N] extends { readonly handler: (...args: never) => infer A } ? A : never;
 }[keyof C];
 
+/** What `serve` needs to know about an entry that it has proposed. */
+export interface CallAnswer {
+  /** `repeated`: the outcome is that of an earlier entry. `early`: an earlier command is missing, and nothing ran. */
+  readonly kind: 'new' | 'repeated' | 'early';
+  /** What the user may know of a rejection. */
+  readonly refusal?: Refusal | undefined;
+}
+
 /** The outcome of an entry. It is the same on every node. */
 export type Answer<A> =
-  | { readonly status: 'accepted'; readonly index: number; readonly offset: number; readonly value: A }
+  | {
+      readonly status: 'accepted';
+      readonly index: number;
+      readonly offset: number;
+      readonly value: A;
+      readonly call?: CallAnswer;
+    }
   /** The command threw, and its writes were undone. */
   | {
       readonly status: 'rejected';
@@ -93,6 +108,7 @@ export type Answer<A> =
       readonly message: string;
       /** The data of the `Rejection`. */
       readonly data?: unknown;
+      readonly call?: CallAnswer;
     }
   /** The command is unknown or cannot be decoded, and `onInvalid` is `skip`. */
   | { readonly status: 'skipped'; readonly index: number; readonly offset: number; readonly message: string }

@@ -1,4 +1,4 @@
-import type { Commands } from '../fsm/types.js';
+import type { Answer, Commands } from '../fsm/types.js';
 import type { EventSchemas, NoEvents, Tables } from '../index.js';
 import type { User } from '../protocol/caller.js';
 import type { ServerLimits } from './limits.js';
@@ -12,11 +12,30 @@ export interface CommandRetention {
   readonly idMs: number;
 }
 
+/**
+ * Appends an entry to the replicated log, and returns what `apply` has answered for it, with all its members. It is
+ * called again before earlier calls have ended.
+ */
+export type Propose = (data: Uint8Array) => Answer<unknown> | PromiseLike<Answer<unknown>>;
+
+/**
+ * Returns the URL of the handler that accepts commands; undefined if there is none now.
+ *
+ * @param address the `address` of the writer of a shared log, if that is known
+ */
+export type Forward = (address: string | undefined) => string | URL | undefined;
+
 /** Options of `serve`. */
 export interface ServeOptions<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User> {
   readonly authenticate: Authenticate<U>;
   /** What clients can do, as defined with `commandOn`. The store needs the `sessionTables` for them. */
   readonly commands?: Commands<S, E>;
+  /** How a state machine gets commands into its log. Without it, the machine is read-only. */
+  readonly propose?: Propose;
+  /** Where a store that cannot write passes commands on to, with their cookies and other headers. */
+  readonly forward?: Forward;
+  /** Members of the OpenAPI document, such as `info`, `security` and `components.securitySchemes`. */
+  readonly openApi?: Readonly<Record<string, unknown>>;
   readonly limits?: Partial<ServerLimits>;
   readonly retention?: Partial<CommandRetention>;
   /** The origins of other sites whose pages may send requests, with cookies: `['https://app.example.org']`. */
@@ -32,6 +51,9 @@ export type AnyServeOptions = ServeOptions<Tables, EventSchemas>;
 export const OPTION_NAMES: readonly string[] = [
   'authenticate',
   'commands',
+  'propose',
+  'forward',
+  'openApi',
   'limits',
   'retention',
   'origins',

@@ -1,4 +1,5 @@
 import { commandsRoute } from './commands/commands-route.js';
+import { openApiRoute } from './openapi/openapi-route.js';
 import type { AnyServeOptions } from './options.js';
 import type { Route, ServerParts } from './route.js';
 
@@ -6,5 +7,5 @@ import type { Route, ServerParts } from './route.js';
 export function createRoutes(served: object, parts: ServerParts, options: AnyServeOptions): readonly Route[] {
   const routes: Route[] = [];
   if (options.commands !== undefined) routes.push(commandsRoute(served, parts, options));
-  return routes;
+  return [...routes, openApiRoute(routes, options.openApi)];
 }

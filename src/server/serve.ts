@@ -50,6 +50,11 @@ export function serve<S extends Tables, E extends EventSchemas = NoEvents, U ext
   served: ReadableStore<S, E> | { readonly store: ReadableStore<S, E> },
   options: ServeOptions<NoInfer<S>, NoInfer<E>, U>,
 ): ServerHandler {
+  return serveRoutes(served, options, createRoutes);
+}
+
+/** Implements `serve`, for any routes. */
+export function serveRoutes(served: object, options: unknown, routesOf: typeof createRoutes): ServerHandler {
   const given = checkOptions(options);
   const { authenticate, onError = host.logError } = given;
   const closing = new AbortController();
@@ -61,7 +66,7 @@ export function serve<S extends Tables, E extends EventSchemas = NoEvents, U ext
     onError: (error) => void reportError(onError, error),
     closed: closing.signal,
   };
-  const router = new Router(createRoutes(served, parts, given), given.prefix);
+  const router = new Router(routesOf(served, parts, given), given.prefix);
   const responder = new Responder({ ...parts, router, origins: new Origins(given.origins), authenticate });
   const respond: Respond = (incoming) => responder.respond(incoming);
   return Object.assign((request: Request, source?: unknown) => respondToFetch(respond, request, source), {
@@ -84,6 +89,8 @@ function checkOptions(options: unknown): AnyServeOptions {
     throw invalidOption('authenticate', 'must be a function that finds the user of a request');
   const unknown = Object.keys(given).find((name) => !OPTION_NAMES.includes(name));
   if (unknown !== undefined) throw invalidOption(unknown, `is not an option of serve: use ${OPTION_NAMES.join(', ')}`);
+  for (const name of ['propose', 'forward', 'onError'] as const)
+    if (!['function', 'undefined'].includes(typeof given[name])) throw invalidOption(name, 'must be a function');
   return given as AnyServeOptions;
 }
 

@@ -3,6 +3,9 @@ import * as t from 'io-ts';
 import { commandOn, Rejection } from '../../src/fsm.js';
 import { createStore, table } from '../../src/index.js';
 import { serve, sessionTables, type RequestHead, type ServerHandler } from '../../src/server.js';
+import type { RequestContext } from '../../src/server/request-context.js';
+import type { Route } from '../../src/server/route.js';
+import { serveRoutes } from '../../src/server/serve.js';
 
 export const bankTables = {
   accounts: table(t.strict({ id: t.string, owner: t.string, balance: t.number }), { primaryKey: 'id' }),
@@ -61,4 +64,15 @@ export function queue(from: number, commands: readonly object[], confirmed = 0) 
 /** The value or the code of each outcome in an answer. */
 export function results({ body }: { body: any }) {
   return body.outcomes.map((one: any) => (one.status === 'accepted' ? one.value : one.code));
+}
+
+/** A handler with one route, `GET stream/{name}`, whose body the test provides. */
+export function servedStream(body: (context: RequestContext) => AsyncIterable<string>, options: object = {}) {
+  const route: Route = {
+    method: 'GET',
+    path: 'stream/{name}',
+    handle: (context) => ({ status: 200, headers: {}, body: body(context), lastChunk: (it) => it.reason ?? it.code }),
+    describe: () => ({}),
+  };
+  return serveRoutes(createStore({ tables: bankTables }), { authenticate, ...options }, () => [route]);
 }

@@ -1,20 +1,28 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { EVENTS_TABLE } from '../../codecs/evolution/event-rows.js';
+import { SESSION_TABLES } from '../../protocol/session-table-names.js';
 import { DELIVERIES_TABLE, type DeliveryRow } from '../effects/outbox-tables.js';
 import { STREAMS_TABLE, type EventRow } from '../events/stream-state/stream-tables.js';
 import type { DataScrubber, Origin } from './data-scrubber.js';
 
-/** The tables of the store that have copies of events, or the names of their streams. They are erased like the log. */
-export const EVENT_COPIES: ReadonlySet<string> = new Set([DELIVERIES_TABLE, EVENTS_TABLE, STREAMS_TABLE]);
+/** The tables with copies of events, names of streams, or outcomes of commands. They are erased like the log. */
+export const EVENT_COPIES: ReadonlySet<string> = new Set([
+  DELIVERIES_TABLE,
+  EVENTS_TABLE,
+  STREAMS_TABLE,
+  ...SESSION_TABLES,
+]);
 
 /** Returns the same row if it has no erased value. Its key changes if it has an old text. */
 export function scrubbedCopy(table: string, row: Row, scrubber: DataScrubber, origin: Origin): Row {
-  const fields = {
-    // Deliveries of a stream stay in order, under its new name.
-    stream: scrubber.everywhere.replace(row['stream']),
-    ...(table !== STREAMS_TABLE && fieldsOfEvent(row as EventRow, scrubber, origin)),
-    ...(table === DELIVERIES_TABLE && fieldsOfDelivery(row as DeliveryRow, scrubber)),
-  };
+  const fields = SESSION_TABLES.has(table)
+    ? fieldsOfOutcome(row, scrubber)
+    : {
+        // Deliveries of a stream stay in order, under its new name.
+        stream: scrubber.everywhere.replace(row['stream']),
+        ...(table !== STREAMS_TABLE && fieldsOfEvent(row as EventRow, scrubber, origin)),
+        ...(table === DELIVERIES_TABLE && fieldsOfDelivery(row as DeliveryRow, scrubber)),
+      };
   const changed = Object.entries(fields).filter(([name, value]) => value !== row[name]);
   if (changed.length === 0) return row;
   const entries = Object.entries({ ...row, ...Object.fromEntries(changed) });
@@ -35,5 +43,17 @@ function fieldsOfDelivery({ key, parked }: DeliveryRow, { everywhere }: DataScru
     // After the effect, the time and the place comes the id of the batch.
     key: key.replace(/(?<=^(?:[^:]*:){3}).*/s, (id) => everywhere.replace(id)),
     parked: everywhere.replace(parked),
+  };
+}
+
+/** A result is often a copy of a row, so all of it goes if it has an old text. The outcome itself stays known. */
+function fieldsOfOutcome({ user, id, value, refusal }: Row, scrubber: DataScrubber): Row {
+  const hasOldText = (data: unknown): boolean => scrubber.everywhere.isIn(data) || scrubber.hasDoubtfulText(data);
+  const { code, ...details } = (refusal ?? {}) as Row;
+  return {
+    user: scrubber.everywhere.replace(user),
+    id: scrubber.everywhere.replace(id),
+    value: value !== 'erased' && hasOldText(value) ? 'erased' : value,
+    refusal: hasOldText(Object.values(details)) ? { code } : refusal,
   };
 }

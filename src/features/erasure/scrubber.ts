@@ -2,6 +2,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../../log/batch.js';
+import { SESSION_TABLES } from '../../protocol/session-table-names.js';
 import type { ProjectionDefinition } from '../projections/definition/projection.js';
 import { erasesOf } from '../../txn/metadata/erases.js';
 import { byteSearch, EVERYTHING, rowSearch, type ByteSearch } from './byte-search.js';
@@ -191,7 +192,7 @@ export class Scrubber {
   }
 
   #isDoubtfulCopy({ table, after }: AnyChange): boolean {
-    return EVENT_COPIES.has(table) && this.#data.hasDoubtfulText(after);
+    return EVENT_COPIES.has(table) && !SESSION_TABLES.has(table) && this.#data.hasDoubtfulText(after);
   }
 
   #change(change: AnyChange, offset: number, names: StoredNames): AnyChange | undefined {

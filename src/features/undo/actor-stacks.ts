@@ -1,5 +1,6 @@
 import type { AnyBatch } from '../../log/batch.js';
 import type { RetainedLog } from '../../log/retained-log.js';
+import { SESSION_TABLES } from '../../protocol/session-table-names.js';
 import type { Committer } from '../../txn/commit/committer.js';
 
 /** The batches of a store that writes, including those that wait for the log. */
@@ -94,7 +95,8 @@ export class ActorStacks {
   #add({ offset, meta, changes, events }: AnyBatch): void {
     const { actor, undoes } = meta;
     const owner = typeof undoes === 'number' ? this.#remove(undoes) : undefined;
-    if (typeof actor !== 'string' || (changes.length === 0 && events.length === 0)) return;
+    if (typeof actor !== 'string' || (events.length === 0 && changes.every(({ table }) => SESSION_TABLES.has(table))))
+      return;
     let stacks = this.#byActor.get(actor);
     if (stacks === undefined) this.#byActor.set(actor, (stacks = { undo: [], redo: [] }));
     const isOwn = owner?.actor === actor;

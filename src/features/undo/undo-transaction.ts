@@ -6,6 +6,7 @@ import { compactedError, inFutureError, offsetOf, type Position } from '../../lo
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { SYNC } from '../../platform/pacer.js';
 import { runStepsNow } from '../../platform/steps.js';
+import { SESSION_TABLES } from '../../protocol/session-table-names.js';
 import { lastErasure } from '../../txn/metadata/erases.js';
 import type { EventParts } from '../events/events-feature.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
@@ -74,7 +75,9 @@ export function undoTransaction(
       const { settings, expirer } = parts;
       // The tables of projections are folded from the restored rows. What was sent cannot be taken back.
       const open = PublicTransaction.openOf(tx);
-      let changes: AnyBatch['changes'] = batch.changes.filter(({ table }) => !settings.derivedTables.has(table));
+      let changes: AnyBatch['changes'] = batch.changes.filter(
+        ({ table }) => !settings.derivedTables.has(table) && !SESSION_TABLES.has(table),
+      );
       const related = { tables: open.engine.tables, references: settings.references };
       // After a jump of the clock, rows have not expired by the time of their batch.
       if (expirer.isActive) changes = changesOfBody(related, changes, Math.min(batch.at, expirer.timeFor(open.at)));

@@ -1,6 +1,7 @@
 import type { AnyCommand } from '../../fsm/entry-applier.js';
-import { SESSIONS } from '../../fsm/session-tables.js';
+import { ENCODE_CALL, type ReplicatedFsm } from '../../fsm/replicated-fsm.js';
 import type { CommandOutcome, CommandsResponse } from '../../protocol/commands.js';
+import { SESSIONS } from '../../protocol/session-table-names.js';
 import { jsonReply, type Reply } from '../http/exchange.js';
 import { ProblemError } from '../http/problems.js';
 import { invalidOption, withDefaults } from '../limits.js';
@@ -8,7 +9,10 @@ import type { AnyServeOptions, CommandRetention } from '../options.js';
 import type { RequestContext } from '../request-context.js';
 import type { Route, ServerParts } from '../route.js';
 import { createJobs, type JobSettings } from './create-jobs.js';
+import { describeCommands } from './describe-commands.js';
 import type { Execute } from './executor.js';
+import { machineExecutor } from './machine-executor.js';
+import { askWriter } from './other-writer.js';
 import { readRequest, type CheckedRequest } from './read-request.js';
 import { runJobs } from './run-jobs.js';
 import { ServedCommand } from './served-command.js';
@@ -20,7 +24,8 @@ const RETENTION: CommandRetention = { sessionMs: 30 * DAY_MS, idMs: DAY_MS };
 /** `POST commands`. @throws `DefinitionInvalid` */
 export function commandsRoute(served: object, parts: ServerParts, options: AnyServeOptions): Route {
   const { store, limits, users, onError } = parts;
-  if (!store.read((view) => SESSIONS in view))
+  const execute = executorOf(served, options, onError);
+  if (execute !== undefined && !store.read((view) => SESSIONS in view))
     throw invalidOption(
       'commands',
       'need tables for their outcomes: add ...sessionTables() to the tables of the store',
@@ -31,18 +36,33 @@ export function commandsRoute(served: object, parts: ServerParts, options: AnySe
     retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
     onError,
   };
-  const executor = new StoreExecutor(served as WritableStore, onError);
-  const execute: Execute = (job) => executor.execute(job);
 
   async function handle(context: RequestContext): Promise<Reply> {
-    const request = readRequest(await context.json(), limits);
+    const json = await context.json();
+    const request = readRequest(json, limits);
     checkUser(request, context);
     users.charge(String(context.user.id), 'commandsPerSecond', request.commands.length);
+    if (execute === undefined || ('role' in served && served.role === 'reader'))
+      return askWriter(served, options.forward, context, json);
     const outcomes = await runJobs(createJobs(request, context.user, settings), execute);
     return request.isSingle ? singleReply(outcomes[0]!) : jsonReply({ outcomes } satisfies CommandsResponse);
   }
 
-  return { method: 'POST', path: 'commands', handle, describe: () => ({}) };
+  const describe: Route['describe'] = (schemas) => describeCommands(settings.commands.values(), limits, schemas);
+  return { method: 'POST', path: 'commands', handle, describe };
+}
+
+/** Undefined if what is served can never write. */
+function executorOf(
+  served: object,
+  { propose }: AnyServeOptions,
+  onError: ServerParts['onError'],
+): Execute | undefined {
+  if (ENCODE_CALL in served) return propose && machineExecutor(served as ReplicatedFsm, propose, onError);
+  if (propose !== undefined) throw invalidOption('propose', 'needs a state machine: pass the result of createFsm');
+  if (!('transact' in served)) return undefined;
+  const executor = new StoreExecutor(served as WritableStore, onError);
+  return (job) => executor.execute(job);
 }
 
 /** A cookie can change while commands wait, because somebody else logs in. */

@@ -1,9 +1,8 @@
 import { Rejection } from '../../fsm/rejection.js';
-import { idOfCall, refusalOf, runOnce, type CallResult } from '../../fsm/run-once.js';
+import { idOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../fsm/run-once.js';
 import { MemoirError } from '../../index.js';
 import type { ErrorCode, Meta, Tables, Transaction } from '../../index.js';
 import { callInfo } from '../../protocol/caller.js';
-import type { Refusal } from '../../protocol/commands.js';
 import type { Executed, Job } from './executor.js';
 
 interface Committed {
@@ -40,8 +39,7 @@ export class StoreExecutor {
     this.#onError = onError;
   }
 
-  async execute(job: Job): Promise<Executed> {
-    const { command, input, call } = job;
+  async execute({ command, input, call }: Job): Promise<Executed> {
     const progress: { hasStarted: boolean; thrown?: { readonly error: unknown } } = { hasStarted: false };
     const body = (tx: Transaction<Tables>): CallResult => {
       progress.hasStarted = true;
@@ -54,7 +52,7 @@ export class StoreExecutor {
       }
     };
     try {
-      const pending = this.#store.transact(body, { meta: metaOf(job) });
+      const pending = this.#store.transact(body, { meta: metaOfCall(command.name, call) });
       if (progress.thrown === undefined) {
         const { offset, result } = await pending;
         return { result, position: { lineage: this.#store.lineage, offset } };
@@ -64,26 +62,15 @@ export class StoreExecutor {
       throw progress.thrown.error;
     } catch (error) {
       if (!progress.hasStarted || (error instanceof MemoirError && STORE_FAILURES.has(error.code))) throw error;
-      return await this.execute({ command, input, call: { ...call, refusal: this.#refusalAfter(job, error) } });
+      if (!isExpected(error)) this.#onError(error);
+      const refusal = refusalAfter(call, error);
+      if (refusal === undefined) throw new MemoirError('LogRefused', 'an outcome cannot be stored', { cause: error });
+      return await this.execute({ command, input, call: { ...call, refusal } });
     }
-  }
-
-  #refusalAfter({ call: { refusal } }: Job, error: unknown): Refusal {
-    if (!isExpected(error)) this.#onError(error);
-    if (refusal === undefined) return refusalOf(error);
-    // The refusal itself could not be stored. Its data may be too large, or not plain.
-    if (refusal.data !== undefined) return { code: refusal.code };
-    throw new MemoirError('LogRefused', 'the outcome of a command cannot be stored', { cause: error });
   }
 }
 
 function isExpected(error: unknown): boolean {
   if (!(error instanceof MemoirError)) return error instanceof Rejection;
   return REFUSED_WRITES.has(error.code) || error.reason === 'ReferenceViolation';
-}
-
-/** A refusal has no `actor`: there is nothing in it that the user could undo. */
-function metaOf({ command, call: { user, refusal } }: Job): Meta {
-  if (refusal === undefined) return { actor: String(user.id), command: command.name };
-  return { code: refusal.code, command: command.name, outcome: 'rejected' };
 }

@@ -1,0 +1,26 @@
+import * as t from 'io-ts';
+
+import { valueCoder } from '../index.js';
+import type { ValueCoder } from '../index.js';
+import type { Call } from './run-once.js';
+
+/** The call in an entry, as canonical JSON whatever the codec of inputs is. See docs/format.md. */
+export function callCoder(): ValueCoder<Call> {
+  const codec: t.Mixed = t.intersection([
+    t.type({ user: t.type({ id: t.union([t.string, t.number]) }), retentionMs: t.number }),
+    t.partial({ refusal: t.type({ code: t.string }), after: t.string }),
+    t.union([
+      t.type({ client: t.string, sequence: t.number, confirmed: t.number }),
+      t.type({ id: t.string, digest: t.number }),
+    ]),
+  ]);
+  const plain = valueCoder(t.unknown);
+  return {
+    encode: (call) => plain.encode(call),
+    decode(bytes) {
+      const call = plain.decode(bytes);
+      if (codec.is(call)) return call as Call;
+      throw new TypeError('its call lacks the user, the sequence or the id');
+    },
+  };
+}

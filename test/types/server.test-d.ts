@@ -1,0 +1,28 @@
+import * as t from 'io-ts';
+import { commandOn, type EntryInfo } from 'memoir/fsm';
+import { serve } from 'memoir/server';
+import { table, type DurableStore, type Replica, type SharedStore } from 'memoir';
+import { expectTypeOf, it } from 'vitest';
+
+import { authenticate, bankCommands, bankTables, type servedTables } from '../support/served-bank.js';
+
+declare const durable: DurableStore<typeof servedTables>;
+declare const shared: SharedStore<typeof servedTables>;
+declare const replica: Replica<typeof servedTables>;
+
+it('tells only the handlers of forUser about the user', () => {
+  const command = commandOn(bankTables);
+  command(t.null, (_tx, _input, entry) => expectTypeOf(entry).toEqualTypeOf<EntryInfo>());
+  command.forUser<{ id: number }>()(t.null, (_tx, _input, { user }) => expectTypeOf(user.id).toBeNumber());
+});
+
+it('serves every store, with commands on its tables', () => {
+  serve(durable, { commands: bankCommands, authenticate });
+  serve(shared, { commands: bankCommands, authenticate });
+  serve(replica, { commands: bankCommands, authenticate });
+  const other = commandOn({ other: table(t.strict({ id: t.string }), { primaryKey: 'id' }) })(t.null, () => 1);
+  // @ts-expect-error the store has no such table
+  serve(durable, { commands: { other }, authenticate });
+  // @ts-expect-error a login has the user as a member
+  serve(durable, { authenticate: () => ({ id: 'ada' }) });
+});
