@@ -32,7 +32,8 @@ function folder() {
   return dir;
 }
 
-const handlerOf = (store: any, options = {}) => serve<typeof servedTables>(store, { commands: bankCommands, authenticate, ...options });
+const handlerOf = (store: any, options = {}) =>
+  serve<typeof servedTables>(store, { commands: bankCommands, authenticate, ...options });
 const postTo = (store: any, options = {}) => poster(handlerOf(store, options));
 
 describe('a store in files', () => {
