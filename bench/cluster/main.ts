@@ -1,9 +1,11 @@
 import { parseArgs } from 'node:util';
 
-import { DatabaseCluster } from '../../test/support/database-cluster.js';
-import { PostgresServer } from '../../test/support/postgres-server.js';
-import { compareTransfers } from './transfers.js';
-import { compareWriters } from './writers.js';
+import { print } from '../harness/figures.js';
+import { originOf, type Sample } from '../harness/launch.js';
+import { withDatabase } from './database.js';
+import { report } from './report.js';
+import { measureTransfers } from './transfers.js';
+import { measureWriters } from './writers.js';
 
 const USAGE = `npm run bench:cluster -- [options]
   --engines etcd,postgres    the databases, on this machine: three nodes of etcd or jetstream, or postgres; default: all
@@ -38,19 +40,19 @@ const warmup = values.smoke ? 0 : Number(values.warmup);
 const clientCounts = values.smoke ? [60] : values.clients.split(',').map(Number);
 const parts = values.parts.split(',');
 
-for (const engine of values.engines.split(',')) {
-  const database =
-    engine === 'postgres'
-      ? await PostgresServer.start()
-      : await DatabaseCluster.start(engine === 'etcd' ? 'etcd' : 'nats', { isSynced: values.synced });
-  const urls = database instanceof PostgresServer ? [database.url] : database.urls;
-  try {
-    for (const clients of clientCounts) {
-      const load = { clients, rounds, warmup, seconds };
-      if (parts.includes('writers')) await compareWriters({ ...load, engine, urls });
-      if (parts.includes('transfers') && engine === 'postgres') await compareTransfers({ ...load, url: urls[0]! });
-    }
-  } finally {
-    await database.stop();
-  }
+const samples: Sample[] = [];
+
+async function measure(engine: string, urls: readonly string[], clients: number): Promise<void> {
+  const load = { clients, warmup, seconds };
+  for (let round = 1; round <= rounds && parts.includes('writers'); round++)
+    for (const writing of [1, 2, 3]) samples.push(await measureWriters({ ...load, engine, urls }, writing, round));
+  if (parts.includes('transfers') && engine === 'postgres')
+    samples.push(...(await measureTransfers({ ...load, rounds, url: urls[0]! })));
 }
+
+for (const engine of values.engines.split(',')) {
+  await withDatabase(engine, values.synced, async (urls) => {
+    for (const clients of clientCounts) await measure(engine, urls, clients);
+  });
+}
+print({ bench: 'cluster', smoke: values.smoke, ...originOf({}), samples }, report);

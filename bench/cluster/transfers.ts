@@ -7,7 +7,7 @@ import pg from 'pg';
 import { openStore, table } from '../../src/index.js';
 import { postgresLog } from '../../src/log-postgres.js';
 import { sql } from '../../test/support/postgres-server.js';
-import { median } from '../peers/statistics.js';
+import type { Sample } from '../harness/launch.js';
 
 export interface TransferOptions {
   readonly url: string;
@@ -74,7 +74,7 @@ async function sqlBank(url: string, max: number): Promise<Bank> {
       return transfer(from, to);
     });
   return {
-    title: `prepared UPDATE, ${max} connections`,
+    title: `prepared \`UPDATE\`, ${max} connections`,
     transfer,
     async close() {
       await pool.end();
@@ -100,8 +100,9 @@ async function load(bank: Bank, balances: number[], clients: number, seconds: nu
   return (done * 1000) / (performance.now() - start);
 }
 
-/** Measures in interleaved rounds, checks all balances, and prints a table. The ratio is to the faster UPDATE. */
-export async function compareTransfers({ url, clients, rounds, warmup, seconds }: TransferOptions): Promise<void> {
+/** Measures in interleaved rounds, and checks all balances. */
+export async function measureTransfers(options: TransferOptions): Promise<readonly Sample[]> {
+  const { url, clients, rounds, warmup, seconds } = options;
   const peers = await Promise.all(POOL_SIZES.map((max) => sqlBank(url, max)));
   const all = [await memoirBank(url, false), await memoirBank(url, true), ...peers];
   const runs = all.map((bank) => ({
@@ -112,12 +113,10 @@ export async function compareTransfers({ url, clients, rounds, warmup, seconds }
   for (const { bank, balances } of runs) await load(bank, balances, clients, warmup);
   for (let round = 0; round < rounds; round++)
     for (const { bank, balances, rates } of runs) rates.push(await load(bank, balances, clients, seconds));
-  const best = Math.max(...runs.filter(({ bank }) => peers.includes(bank)).map(({ rates }) => median(rates)));
-  console.log(`\n${`transfers, ${clients} in flight`.padEnd(36)}  per second   ratio   rounds`);
-  for (const { bank, balances, rates } of runs) {
+  for (const { bank, balances } of runs)
     assert.deepEqual(await bank.close(), balances, `${bank.title} has other balances than its transfers give`);
-    const rate = median(rates);
-    const cells = [bank.title.padEnd(36), rate.toFixed().padStart(10), (rate / best).toFixed(2).padStart(6)];
-    console.log([...cells, ` ${rates.map((one) => one.toFixed()).join(', ')}`].join('  '));
-  }
+  return runs.flatMap(({ bank, rates }) => {
+    const order = { part: 'transfers', rows: ACCOUNTS, heap: 0, clients, bank: bank.title };
+    return rates.map((perSecond, i) => ({ order, round: i + 1, figures: { perSecond } }));
+  });
 }

@@ -12,15 +12,14 @@ import { json } from '../../src/codecs/json/json-codec.js';
 import { shapeOf } from '../../src/codecs/shapes/shape-from-codec.js';
 import type { Shape } from '../../src/codecs/shapes/shape.js';
 import { definitionOf } from '../../src/codecs/definitions/table.js';
-import { digits, table } from '../harness/markdown.js';
-import { median, meets, ratioOf } from '../peers/statistics.js';
+import { print } from '../harness/figures.js';
+import { build, run } from '../harness/launch.js';
+import { digits, shownRatio, table } from '../harness/markdown.js';
+import { median, ratioOf } from '../peers/statistics.js';
+import { report } from './report.js';
 import { rowOf, tasks } from './rows.js';
-import { compareSchemas } from './schemas.js';
 
 // Compares the codecs with avsc and a hand-written schema, which validates nothing and also writes into one buffer.
-
-/** The goal: the time of memoir's Avro codec for a flat row, relative to avsc. */
-const GOAL = 1.3;
 
 const { values } = parseArgs({
   options: { smoke: { type: 'boolean', default: false }, schemas: { type: 'boolean', default: false } },
@@ -43,7 +42,10 @@ const Partial = t.intersection([
   t.exact(t.partial({ owner: t.string, note: t.string, due: t.number })),
 ]);
 const partial = flat.map(({ id, namespace, name, priority, owner, note }, i): t.TypeOf<typeof Partial> => ({
-  ...{ id, namespace, name, priority },
+  id,
+  namespace,
+  name,
+  priority,
   ...(i % 2 === 0 && { owner }),
   ...(i % 3 === 0 && { note }),
   ...(i % 5 === 0 && { due: i / 3 }),
@@ -52,7 +54,10 @@ const texts = ['id', 'namespace', 'name'].map((name) => ({ name, type: 'string' 
 
 const cases: readonly Case[] = [
   {
-    ...{ what: 'a strict codec of 7 fields', rows: flat, full: flat, shape: definitionOf('tasks', tasks).shape },
+    what: 'a strict codec of 7 fields',
+    rows: flat,
+    full: flat,
+    shape: definitionOf('tasks', tasks).shape,
     fields: [
       ...texts,
       { name: 'status', type: { type: 'enum', name: 'Status', symbols: ['open', 'running', 'done'] } },
@@ -62,7 +67,9 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    ...{ what: '4 fields and 3 optional ones', rows: partial, shape: shapeOf(Partial) },
+    what: '4 fields and 3 optional ones',
+    rows: partial,
+    shape: shapeOf(Partial),
     full: partial.map((row) => ({ owner: null, note: null, due: null, ...row })),
     fields: [
       ...texts,
@@ -123,26 +130,20 @@ function measured(ways: Ways, what: keyof Way): ReadonlyMap<string, readonly num
   return all;
 }
 
-const linesOf = (ways: Ways, what: keyof Way, hasGoal: boolean) => {
+const linesOf = (ways: Ways, what: keyof Way) => {
   const all = measured(ways, what);
-  return [...all].map(([name, ns]) => {
-    // ratioOf returns the speedup; its inverse is the relative time.
-    const ratio = ratioOf(all.get(AVSC)!, ns);
-    const text = `${digits(ratio.ratio)} [${digits(ratio.low)}, ${digits(ratio.high)}]`;
-    const verdict =
-      name !== 'Avro' || !hasGoal
-        ? ''
-        : meets(ratioOf(ns, all.get(AVSC)!), 1 / GOAL)
-          ? `${GOAL}: met`
-          : `${GOAL}: missed`;
-    return [`${what}, ${name}`, digits(median(ns)), name === AVSC ? '' : text, verdict];
-  });
+  return [...all].map(([name, ns]) => [
+    `${what}, ${name}`,
+    digits(median(ns)),
+    name === AVSC ? '' : shownRatio(ratioOf(all.get(AVSC)!, ns)),
+  ]);
 };
 for (const one of values.schemas ? [] : cases) {
   const ways = waysOf(one);
-  const hasGoal = one === cases[0];
-  const lines = [...linesOf(ways, 'write', hasGoal), ...linesOf(ways, 'read', hasGoal)];
+  const lines = [...linesOf(ways, 'write'), ...linesOf(ways, 'read')];
   console.log(`Rows of ${one.what}, ${flat.length} at a time, ${rounds} rounds, Node ${process.versions.node}.\n`);
-  console.log(`${table(['', 'ns per row', `time relative to ${AVSC}`, ''], lines)}\n`);
+  console.log(`${table(['', 'ns per row', `time relative to ${AVSC}`], lines)}\n`);
 }
-console.log(values.smoke ? compareSchemas(1, 100) : compareSchemas(14, 50_000));
+const [rows, times] = values.smoke ? [100, 1] : [50_000, 14];
+build();
+print(run('codecs', [{ part: 'schemas', rows, times, heap: 2048, rounds: 1 }], values.smoke), report);

@@ -7,7 +7,7 @@ import { waitForTurn } from '../harness/lockstep.js';
 import { collect, type Measured } from '../harness/measure.js';
 import type { Row } from '../peers/rows.js';
 import { rowOf } from '../scale/rows.js';
-import { tasksStore, watched } from '../scale/tasks.js';
+import { readIndexes, tasksStore, watched } from '../scale/tasks.js';
 import { compare, contentOf, expected, type Content } from './check.js';
 import { kindOf } from './kinds.js';
 import type { Fsync, Peer } from './peer.js';
@@ -26,8 +26,6 @@ interface DurableOrder extends Order {
   readonly lockstep?: boolean;
 }
 
-/** How long a warm-up with commits takes, in ms. */
-const WARM_MS = 1500;
 /** In lockstep, the commits are timed in this many parts. */
 const SLICES = 5;
 /** The rows of a warm-up without commits. */
@@ -73,7 +71,7 @@ async function commits({ peer, fsync, writers, seconds, rows, lockstep = false }
   // Twice, since V8 compiles some functions again when a program opens its second store.
   for (const sync of ['never', fsync] as const) {
     const warm = await kind.open(fresh(), sync);
-    await commit(warm, all, writers, WARM_MS);
+    await commit(warm, all, writers, (seconds * 1000) / 2);
     await warm.close();
     warmedUp.push(warm);
   }
@@ -87,6 +85,7 @@ async function commits({ peer, fsync, writers, seconds, rows, lockstep = false }
     turn('commits');
     const begin = performance.now();
     done = await commit(store, all, writers, (seconds * 1000) / slices, done);
+    store.finish?.();
     ms += performance.now() - begin;
     turn('commits');
   }
@@ -115,6 +114,7 @@ async function open({ peer, rows, suffix }: DurableOrder): Promise<Measured> {
   const kind = kindOf(peer);
   const begin = performance.now();
   const store = await kind.open(dir, 'always');
+  store.finish?.();
   const opened = performance.now() - begin;
   let hash = 0;
   await store.scan(({ priority }) => (hash = (Math.imul(hash, 31) + priority) | 0));
@@ -149,6 +149,7 @@ function inserts({ rows }: DurableOrder): Measured {
   collect();
   const begin = performance.now();
   for (const row of all) store.transact((tx) => tx.tasks.insert(row));
+  readIndexes(store);
   const ms = performance.now() - begin;
   check();
   return { figures: { ms } };
@@ -161,6 +162,7 @@ async function reinserts({ peer, rows }: DurableOrder): Promise<Measured> {
   collect();
   const begin = performance.now();
   await commit(store, all, FILLING);
+  store.finish?.();
   const ms = performance.now() - begin;
   await store.close();
   return { figures: { ms } };

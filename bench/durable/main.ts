@@ -1,8 +1,8 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { Figures } from '../harness/figures.js';
-import { measure, ROOT, run, type Job } from '../harness/launch.js';
+import { print } from '../harness/figures.js';
+import { measure, ROOT, rotated, run, type Job } from '../harness/launch.js';
 import { listOf, wholeOf } from '../peers/options.js';
 import { inFolder, useThreads } from './folder.js';
 import { PEERS, USUAL } from './kinds.js';
@@ -55,11 +55,6 @@ function groupsOf({ peers, writers, only, rounds, rows, seconds }: Settings): re
   return Object.entries(wanted).flatMap(([part, groups]) => (only.includes(part) ? groups : []));
 }
 
-/** Rotates each group by one job per round, so that no peer is always first or last. */
-function inTurn(groups: readonly (readonly Job[])[], round: number): readonly Job[] {
-  return groups.flatMap((jobs) => jobs.map((_, k) => jobs[(round - 1 + k) % jobs.length]!));
-}
-
 /** Creates the stores that are opened and copied in every round. */
 function fillAll(jobs: readonly Job[]): void {
   const stores = jobs.filter(({ part }) => part === 'open' || part === 'snapshot');
@@ -73,8 +68,11 @@ async function main(settings: Settings, dir: string, smoke: boolean): Promise<vo
   useThreads(Math.max(...settings.writers));
   await inFolder(dir, () => {
     fillAll(groups.flat());
-    const results = run('durable', groups.flat(), smoke, { inTurn: (_, round) => inTurn(groups, round), versions });
-    console.log(report(new Figures([results])));
+    const results = run('durable', groups.flat(), smoke, {
+      inTurn: (_, round) => groups.flatMap((jobs) => rotated(jobs, round)),
+      versions,
+    });
+    print(results, report);
   });
 }
 
@@ -82,8 +80,15 @@ const text = { type: 'string' } as const;
 const flag = { type: 'boolean', default: false } as const;
 const { values } = parseArgs({
   options: {
-    ...{ rounds: text, writers: text, peers: text, only: text, rows: text, seconds: text, dir: text },
-    ...{ smoke: flag, help: flag },
+    rounds: text,
+    writers: text,
+    peers: text,
+    only: text,
+    rows: text,
+    seconds: text,
+    dir: text,
+    smoke: flag,
+    help: flag,
   },
 });
 if (values.help) {

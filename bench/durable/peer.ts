@@ -11,6 +11,8 @@ export type Fsync = 'always' | 'never';
 export interface Peer {
   /** Inserts a row and its index entries in one transaction. Resolves when they are as durable as requested. */
   commit(row: Row): Promise<void> | void;
+  /** Does the work that the store has put off until its indexes are read. */
+  finish?(): void;
   /** Returns all rows, sorted by id. */
   scan(each: (row: Row) => void): Promise<void> | void;
   /** Copies the open store into an existing folder, from which `open` can open it. */

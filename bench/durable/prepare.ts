@@ -10,7 +10,7 @@ import { BBOLT, HERE } from './places.js';
  * The command that installs stores for Node. Except for better-sqlite3, they have prebuilt binaries and need no install
  * script. `npm ci` rejects a lock file that lacks binaries for other platforms, so this uses `npm install`.
  */
-export function installCommand(packages: readonly string[]): string {
+function installCommand(packages: readonly string[]): string {
   const install = 'npm install --prefix bench/durable --no-save --no-audit --no-fund --ignore-scripts';
   const compile = 'npm rebuild --prefix bench/durable better-sqlite3';
   return packages.includes('better-sqlite3') ? `${install} && ${compile}` : install;
@@ -39,7 +39,7 @@ export function isInstalled(name: string): boolean {
   return existsSync(join(folderOf(name), name === 'better-sqlite3' ? 'build/Release/better_sqlite3.node' : ''));
 }
 
-export function versionsOf(packages: readonly string[]): Readonly<Record<string, string>> {
+function versionsOf(packages: readonly string[]): Readonly<Record<string, string>> {
   return Object.fromEntries(packages.map((name) => [name, versionIn(folderOf(name))]));
 }
 

@@ -1,16 +1,13 @@
 import type { Figures } from '../harness/figures.js';
 import type { Order } from '../harness/launch.js';
-import { count, digits, table } from '../harness/markdown.js';
-import { COMMIT_GOALS, RECOVERY_GOAL } from '../goals.js';
-import { meets, ratioOf, type Ratio } from '../peers/statistics.js';
+import { count, digits, shownRatio, table } from '../harness/markdown.js';
+import { ratioOf, type Ratio } from '../peers/statistics.js';
 
 const MILLION = 1_000_000;
 
 /** Returns the tables of this benchmark as Markdown. */
 export function report(figures: Figures): string {
-  const parts = [...commits(figures), recovery(figures), snapshots(figures), goals(figures)];
-  const about = `Values are medians of the rounds, ratios are medians of the ratios within a round [95 % interval].`;
-  return [...parts.filter((part) => part !== ''), `${about} Measured on ${figures.about}.`].join('\n\n');
+  return [...commits(figures), recovery(figures), snapshots(figures)].filter((part) => part !== '').join('\n\n');
 }
 
 const isOf = (order: Order, like: Order): boolean =>
@@ -38,7 +35,7 @@ function ratio(figures: Figures, name: string, ours: Order, theirs: Order): Rati
 }
 
 function shown(one: Ratio | undefined): string {
-  return one === undefined ? '–' : `${digits(one.ratio)} [${digits(one.low)}, ${digits(one.high)}]`;
+  return one === undefined ? '–' : shownRatio(one);
 }
 
 function commits(figures: Figures): readonly string[] {
@@ -108,28 +105,4 @@ function snapshots(figures: Figures): string {
   ]);
   const head = ['', 'seconds per million rows', 'bytes per row', 'time relative to memoir'];
   return ['**Snapshot or copy of an open store**:', table(head, lines)].join('\n\n');
-}
-
-function goals(figures: Figures): string {
-  const lines: string[][] = [];
-  const add = (title: string, goal: number, one: Ratio | undefined) => {
-    if (one !== undefined) lines.push([title, String(goal), shown(one), meets(one, goal) ? 'met' : 'MISSED']);
-  };
-  for (const ours of commitsOfMemoir(figures).filter((order) => order['fsync'] === 'always')) {
-    for (const [peer, goal] of Object.entries(COMMIT_GOALS[writersOf(ours)] ?? {})) {
-      const theirs = figures.orders('commits').find((order) => order['peer'] === peer && isOf(order, ours));
-      if (theirs !== undefined)
-        add(`commits ${titleOf(ours)}, compared with ${peer}`, goal, ratio(figures, 'ns', ours, theirs));
-    }
-  }
-  for (const order of figures.orders('open')) {
-    if (order['peer'] !== 'memoir') continue;
-    for (const [title, one] of inserts(figures))
-      add(`${openTitle(order)}, compared with inserting ${title}`, RECOVERY_GOAL, ratio(figures, 'ms', order, one));
-  }
-  if (lines.length === 0) return '';
-  return [
-    '**Goals**, met if the interval starts at 90 % of the goal or above:',
-    table(['', 'goal', 'ratio', ''], lines),
-  ].join('\n\n');
 }

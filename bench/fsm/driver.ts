@@ -7,7 +7,7 @@ import type { Order } from '../harness/launch.js';
 import { collect, type Measured } from '../harness/measure.js';
 import { quiet, Turns } from '../harness/turns.js';
 import { rowOf } from '../scale/rows.js';
-import { watched } from '../scale/tasks.js';
+import { readIndexes, watched } from '../scale/tasks.js';
 import { machine, moveOf, type Machine, type MachineOptions } from './machine.js';
 import { GO_FSM } from './places.js';
 import { inRaft } from './raft.js';
@@ -22,6 +22,7 @@ interface FsmOrder extends Order {
 
 const MACHINES: Readonly<Record<string, MachineOptions>> = {
   memoir: {},
+  'memoir, default mode': { mode: 'development' },
   'memoir, Avro': { codec: avro },
   'memoir, unhashed': { stateHash: false },
 };
@@ -58,6 +59,7 @@ class Bench {
           for (const answer of this.fsm.applyBatch(entries.slice(at, at + group))) this.note(answer);
         }
       }
+      if (from + CHUNK >= count) readIndexes(this.fsm.store);
       ms += performance.now() - begin;
     }
     return (ms * 1e6) / count;
@@ -82,16 +84,16 @@ class Bench {
   }
 }
 
-function warmUp(options: MachineOptions, group: number): void {
-  const warm = new Bench(options);
-  warm.run(CHUNK, group, warm.creating);
-  warm.run(CHUNK, group, warm.moving(CHUNK));
+function warmUp(options: MachineOptions, group: number, rows: number): void {
+  const [warm, count] = [new Bench(options), Math.min(CHUNK, rows)];
+  warm.run(count, group, warm.creating);
+  warm.run(count, group, warm.moving(count));
   warmedUp.push(warm);
 }
 
 function apply({ peer, rows, group }: FsmOrder): Checked {
   const options = MACHINES[peer]!;
-  warmUp(options, group);
+  warmUp(options, group, rows);
   const bench = new Bench(options);
   const wereTold = watched(bench.fsm.store);
   collect();
@@ -104,7 +106,7 @@ function apply({ peer, rows, group }: FsmOrder): Checked {
 /** Captures the state, writes it to memory while one entry is applied per turn of the event loop, and restores it. */
 async function snapshot({ peer, rows }: FsmOrder): Promise<Checked> {
   const options = MACHINES[peer]!;
-  warmUp(options, 64);
+  warmUp(options, 64, rows);
   const bench = new Bench(options);
   const wereTold = watched(bench.fsm.store);
   bench.run(rows, 64, bench.creating);
@@ -134,6 +136,7 @@ async function snapshot({ peer, rows }: FsmOrder): Promise<Checked> {
   collect();
   begin = performance.now();
   await restored.fsm.restore(bytes);
+  readIndexes(restored.fsm.store);
   const restore = performance.now() - begin;
   const { rows: count, sum } = restored.checks();
   if (count !== before['rows'] || sum !== before['sum'])
@@ -148,7 +151,7 @@ const ALONE = 1000;
 /** Runs Raft in another process, which applies entries to this machine, takes a snapshot meanwhile, and restores it. */
 async function raft({ peer, rows }: FsmOrder): Promise<Checked> {
   const options = MACHINES[peer]!;
-  warmUp(options, 64);
+  warmUp(options, 64, rows);
   const bench = new Bench(options);
   const wereTold = watched(bench.fsm.store);
   const datasOf = (from: number, to: number, dataOf: (i: number) => Uint8Array) =>
@@ -160,9 +163,11 @@ async function raft({ peer, rows }: FsmOrder): Promise<Checked> {
   const driven = {
     applyBatch: (entries: readonly Entry[]) => bench.fsm.applyBatch(entries),
     snapshot: () => bench.fsm.snapshot(),
-    restore: (source: AsyncIterable<Uint8Array>) => {
+    restore: async (source: AsyncIterable<Uint8Array>) => {
       wereTold();
-      return bench.fsm.restore(source);
+      const restored = await bench.fsm.restore(source);
+      readIndexes(bench.fsm.store);
+      return restored;
     },
   };
   return { figures: await inRaft(driven, proposals), checks: bench.checks() };

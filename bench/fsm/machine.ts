@@ -3,6 +3,7 @@ import * as t from 'io-ts';
 import type { ByteCodec } from 'memoir';
 import { commandOn, createFsm, Rejection } from 'memoir/fsm';
 
+import type { Mode } from '../harness/mode.js';
 import { STATUSES } from '../peers/rows.js';
 import { idOf } from '../scale/rows.js';
 import { Task, tasksTable } from '../scale/tasks.js';
@@ -12,11 +13,12 @@ const command = commandOn(tables);
 
 /** Options that differ from the defaults. */
 export interface MachineOptions {
+  readonly mode?: Mode;
   readonly codec?: ByteCodec;
   readonly stateHash?: boolean;
 }
 
-/** The same state machine as in `go/main.go`, in production mode. */
+/** The same state machine as in `go/main.go`, by default in production mode. */
 export function machine(options: MachineOptions = {}) {
   return createFsm({
     tables,

@@ -1,21 +1,7 @@
 import type { Figures } from '../harness/figures.js';
 import type { Order } from '../harness/launch.js';
-import { count, digits, table } from '../harness/markdown.js';
-import { meets, ratioOf, type Ratio } from '../peers/statistics.js';
-
-/** The goals: speedups over the Go machine. */
-const APPLY_GOAL = 3;
-const RESTORE_GOAL = 2;
-/** The goal for the time slices of a snapshot, in ms at p99, and the number of rows for which it applies. */
-const PAUSE_GOAL = 10;
-const PAUSE_ROWS = 1_000_000;
-/** With fewer rounds, the report does not say whether a goal is met. */
-const ROUNDS_MIN = 9;
-
-/** The options of memoir during the measurement. */
-const CONFIGURATION =
-  'memoir runs in production mode with a strict codec of seven fields, JSON unless Avro is named, the default ' +
-  '`keep` of 100,000 batches, a state hash unless unhashed, one subscriber of `changes` and one live query.';
+import { count, digits, shownRatio, table } from '../harness/markdown.js';
+import { ratioOf } from '../peers/statistics.js';
 
 const PEER = 'go-memdb';
 const APPLY = ['create', 'move'];
@@ -23,11 +9,8 @@ const CHECKS = ['check.rows', 'check.sum'];
 
 /** Returns the tables as Markdown. Throws if machines have different states. */
 export function report(figures: Figures): string {
-  const about = `Values are medians of the rounds, ratios are medians of the ratios within a round [95 % interval].`;
-  const parts = [applied(figures, 1), applied(figures, 64), snapshots(figures), inRaft(figures)].filter(
-    (part) => part !== '',
-  );
-  return [...parts, CONFIGURATION, `${about} Measured on ${figures.about}.`].join('\n\n');
+  const parts = [applied(figures, 1), applied(figures, 64), snapshots(figures), inRaft(figures)];
+  return parts.filter((part) => part !== '').join('\n\n');
 }
 
 function ordersOf(figures: Figures, part: string, group: number): readonly Order[] {
@@ -41,13 +24,6 @@ function ordersOf(figures: Figures, part: string, group: number): readonly Order
   return orders;
 }
 
-/** Whether a goal is met, if there are enough rounds. */
-function verdict(figures: Figures, order: Order, isMet: boolean, rows = 0): string {
-  if (figures.rounds(order) < ROUNDS_MIN) return 'too few rounds';
-  if (order.rows < rows) return `applies to ${count(rows)} rows`;
-  return isMet ? 'met' : 'missed';
-}
-
 /** The sums of several measurements, by round. */
 function sums(figures: Figures, order: Order, names: readonly string[]): readonly number[] {
   return figures.byRound(order, names[0]!).map((value, round) => {
@@ -55,29 +31,18 @@ function sums(figures: Figures, order: Order, names: readonly string[]): readonl
   });
 }
 
-function shown({ ratio, low, high }: Ratio): string {
-  return `${digits(ratio)} [${digits(low)}, ${digits(high)}]`;
-}
-
-/** The speedup over the Go machine, and whether it meets the goal. */
-function times(
-  figures: Figures,
-  order: Order,
-  orders: readonly Order[],
-  names: readonly string[],
-  goal: number,
-): string {
+/** The speedup over the Go machine. */
+function times(figures: Figures, order: Order, orders: readonly Order[], names: readonly string[]): string {
   const peer = orders.find((one) => one['peer'] === PEER);
   if (peer === undefined || peer === order) return '';
-  const ratio = ratioOf(sums(figures, order, names), sums(figures, peer, names));
-  return `${shown(ratio)}, ${goal}: ${verdict(figures, order, meets(ratio, goal))}`;
+  return shownRatio(ratioOf(sums(figures, order, names), sums(figures, peer, names)));
 }
 
 /** The speedup over the same machine with single entries. */
 function timesAlone(figures: Figures, order: Order): string {
   const alone = ordersOf(figures, 'apply', 1).find((one) => one['peer'] === order['peer']);
   if (alone === undefined) return '';
-  return shown(ratioOf(sums(figures, order, APPLY), sums(figures, alone, APPLY)));
+  return shownRatio(ratioOf(sums(figures, order, APPLY), sums(figures, alone, APPLY)));
 }
 
 function applied(figures: Figures, group: number): string {
@@ -87,7 +52,7 @@ function applied(figures: Figures, group: number): string {
     String(order['peer']),
     digits(1e9 / figures.median(order, 'create')!),
     digits(1e9 / figures.median(order, 'move')!),
-    times(figures, order, orders, APPLY, APPLY_GOAL),
+    times(figures, order, orders, APPLY),
     ...(group === 1 ? [] : [timesAlone(figures, order)]),
   ]);
   const how = group === 1 ? 'single entries' : `groups of ${group} entries`;
@@ -103,17 +68,12 @@ function applied(figures: Figures, group: number): string {
 function snapshots(figures: Figures): string {
   const orders = ordersOf(figures, 'snapshot', 64);
   if (orders.length === 0) return '';
-  const pauses = (order: Order, p99: number) => verdict(figures, order, p99 <= PAUSE_GOAL, PAUSE_ROWS);
-  const of = (order: Order, name: string) => digits(figures.median(order, name));
-  const rows = orders.map((order) => {
-    const p99 = figures.median(order, 'p99');
-    const pause = p99 === undefined ? '' : `${digits(p99)}, ${PAUSE_GOAL}: ${pauses(order, p99)}`;
-    return [
-      ...[String(order['peer']), of(order, 'call'), of(order, 'persist'), pause, of(order, 'longest')],
-      ...[of(order, 'collector'), of(order, 'bytes'), of(order, 'restore')],
-      times(figures, order, orders, ['restore'], RESTORE_GOAL),
-    ];
-  });
+  const names = ['call', 'persist', 'p99', 'longest', 'collector', 'bytes', 'restore'];
+  const rows = orders.map((order) => [
+    String(order['peer']),
+    ...names.map((name) => digits(figures.median(order, name))),
+    times(figures, order, orders, ['restore']),
+  ]);
   const head = [
     ...[`${count(orders[0]!.rows)} rows`, 'capture, ms', 'write during entries, ms'],
     ...['slice at p99, ms', 'longest slice, ms', 'longest garbage collection, ms', 'bytes per row', 'restore, ms'],
@@ -124,13 +84,9 @@ function snapshots(figures: Figures): string {
 function inRaft(figures: Figures): string {
   const orders = ordersOf(figures, 'raft', 64);
   if (orders.length === 0) return '';
-  const peer = orders.find((order) => order['peer'] === PEER);
   const rows = orders.map((order) => {
     const of = (name: string) => digits(figures.median(order, name));
-    const than = (...names: string[]) =>
-      peer === undefined || peer === order
-        ? ''
-        : shown(ratioOf(sums(figures, order, names), sums(figures, peer, names)));
+    const than = (...names: string[]) => times(figures, order, orders, names);
     return [
       ...[String(order['peer']), digits(1e9 / figures.median(order, 'create')!)],
       ...[digits(1e9 / figures.median(order, 'move')!), than(...APPLY), digits(figures.median(order, 'alone')! / 1e3)],

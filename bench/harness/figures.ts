@@ -1,15 +1,12 @@
 import { median } from '../peers/statistics.js';
 import type { Order, Origin, RunResults, Sample } from './launch.js';
 
-/** The newest results of each job, from several runs, which may have measured different jobs. */
+/** Samples, grouped by job. */
 export class Figures {
-  readonly #samples = new Map<string, readonly Sample[]>();
+  readonly #samples: ReadonlyMap<string, readonly Sample[]>;
 
-  /** @param runs oldest first */
-  constructor(readonly runs: readonly RunResults[]) {
-    for (const { samples } of runs) {
-      for (const [key, group] of groups(samples)) this.#samples.set(key, group);
-    }
+  constructor(samples: readonly Sample[]) {
+    this.#samples = groups(samples);
   }
 
   /** The jobs of a part, by number of rows. */
@@ -18,6 +15,11 @@ export class Figures {
       .map((group) => group[0]!.order)
       .filter((order) => order.part === part)
       .toSorted((a, b) => a.rows - b.rows);
+  }
+
+  /** The first job of a part that has these options. */
+  find(part: string, options: Readonly<Record<string, unknown>> = {}): Order | undefined {
+    return this.orders(part).find((order) => Object.entries(options).every(([name, value]) => order[name] === value));
   }
 
   median(order: Order, name: string): number | undefined {
@@ -43,11 +45,6 @@ export class Figures {
     return this.#of(order).length;
   }
 
-  /** One line with the machine, the versions and the commit. */
-  get about(): string {
-    return [...new Set(this.runs.map(shownOrigin))].join('; ');
-  }
-
   #of(order: Order): readonly Sample[] {
     return this.#samples.get(keyOf(order)) ?? [];
   }
@@ -58,6 +55,13 @@ export function shownOrigin({ commit, machine, versions, made }: Origin): string
   const memory = `${Math.round(machine.memory / 2 ** 30)} GiB`;
   const where = `${machine.cores} × ${machine.cpu}, ${memory}, Node ${versions['node']}`;
   return `commit ${commit}, ${made.slice(0, 10)}, ${where}`;
+}
+
+/** Prints the tables of a run, and where it was made. */
+export function print(run: RunResults, report: (figures: Figures) => string): void {
+  const method = 'Values are medians of the rounds, ratios are medians of the ratios within a round [95 % interval].';
+  const mode = 'memoir runs in production mode unless the default mode is named.';
+  console.log(`${report(new Figures(run.samples))}\n\n${method} ${mode} Measured at ${shownOrigin(run)}.`);
 }
 
 /** Identifies a job; the heap size is not part of it. */

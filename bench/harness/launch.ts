@@ -8,7 +8,7 @@ import type { Measured } from './measure.js';
 
 export const ROOT = join(import.meta.dirname, '../..');
 const BENCH = join(ROOT, 'bench');
-const RESULTS = join(BENCH, 'results');
+export const RESULTS = join(BENCH, 'results');
 
 /** The part of a benchmark that a process measures, and its sizes. */
 export interface Order {
@@ -41,10 +41,12 @@ export interface RunResults extends Origin {
   readonly samples: readonly Sample[];
 }
 
-/** What the build reads. */
-const SOURCES = ['src', 'cli', 'bench', 'scripts', 'package.json', 'tsconfig.json', 'tsconfig.build.json'];
-const NOT_READ = /(?:^|\/)(?:dist|node_modules|results|test)$/;
-/** Written after each build. */
+/** What the build of memoir reads, and with the benchmarks. */
+const PACKAGE = ['src', 'cli', 'scripts', 'package.json', 'tsconfig.json', 'tsconfig.build.json'];
+const SOURCES = [...PACKAGE, 'bench'];
+const NOT_READ = /^(?:dist|node_modules|results|test)$/;
+/** The files that each build writes last. */
+const COMMAND = join(ROOT, 'dist/cli/memoir.js');
 const STAMP = join(BENCH, 'dist/built');
 
 /** The time of the last change in a folder or of a file, in ms since 1970. */
@@ -55,16 +57,14 @@ function changedAt(path: string): number {
   return Math.max(found.mtimeMs, ...within.map((name) => changedAt(join(path, name))));
 }
 
-function isBuilt(): boolean {
-  if (!existsSync(STAMP) || !existsSync(join(ROOT, 'dist/index.js'))) return false;
-  const builtAt = statSync(STAMP).mtimeMs;
-  return SOURCES.every((name) => changedAt(join(ROOT, name)) < builtAt);
+function isNewer(path: string, sources: readonly string[]): boolean {
+  return existsSync(path) && sources.every((name) => changedAt(join(ROOT, name)) < statSync(path).mtimeMs);
 }
 
-/** Builds memoir and the benchmarks with tsc, to measure the published code. Does nothing if they have not changed. */
+/** Builds memoir and the benchmarks, to measure the published code. Skips what has not changed. */
 export function build(): void {
-  if (isBuilt()) return;
-  execFileSync('npm', ['run', '-s', 'build'], { cwd: ROOT, stdio: ['ignore', 2, 2] });
+  if (!isNewer(COMMAND, PACKAGE)) execFileSync('npm', ['run', '-s', 'build'], { cwd: ROOT, stdio: ['ignore', 2, 2] });
+  if (isNewer(STAMP, SOURCES)) return;
   execFileSync('npx', ['tsc', '-p', join(BENCH, 'tsconfig.emit.json')], { cwd: ROOT, stdio: ['ignore', 2, 2] });
   writeFileSync(STAMP, '');
 }
@@ -100,6 +100,11 @@ export function measure(bench: string, order: Order, round: number): Sample {
   const seconds = ((Date.now() - begin) / 1000).toFixed(0);
   console.error(`${JSON.stringify(order)}, round ${round}: ${seconds} s, load ${loadavg()[0]!.toFixed(1)}`);
   return { order, round, ...measured };
+}
+
+/** The items of a round, counted from 1. Each round begins with another one, so that none is always first or last. */
+export function rotated<A>(items: readonly A[], round: number): readonly A[] {
+  return items.map((_, k) => items[(round - 1 + k) % items.length]!);
 }
 
 /** A job, and the number of its rounds. */
@@ -143,34 +148,23 @@ export function originOf(versions: Readonly<Record<string, string>>): Origin {
   };
 }
 
-/** Writes results to a file, and returns its path. */
-export function save(results: Omit<RunResults, 'samples'> & { readonly samples: unknown }): string {
+/** Writes results to a file that git ignores, and returns its path. */
+export function save(results: Origin & { readonly bench: string; readonly smoke: boolean }): string {
   mkdirSync(RESULTS, { recursive: true });
-  const name = `${prefixOf(results.bench, results.smoke)}${results.made.replaceAll(/[:.]/g, '-')}.json`;
+  const name = `${results.smoke ? 'smoke-' : ''}${results.bench}-${results.made.replaceAll(/[:.]/g, '-')}.json`;
   writeFileSync(join(RESULTS, name), `${JSON.stringify(results, undefined, 1)}\n`);
   return `bench/results/${name}`;
-}
-
-/** All stored results of a benchmark, oldest first. Those of smoke runs are included only on request. */
-export function resultsOf(bench: string, smoke = false): readonly RunResults[] {
-  mkdirSync(RESULTS, { recursive: true });
-  return readdirSync(RESULTS)
-    .filter((name) => name.startsWith(prefixOf(bench, smoke)) && name.endsWith('.json'))
-    .toSorted()
-    .map((name) => JSON.parse(readFileSync(join(RESULTS, name), 'utf8')) as RunResults);
-}
-
-/** The prefix of result files. Git ignores those of smoke runs. */
-function prefixOf(bench: string, smoke: boolean): string {
-  return smoke ? `smoke-${bench}-` : `${bench}-`;
 }
 
 function version(): string {
   return (JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string }).version;
 }
 
+/** The commit, with `-dirty` if something that the build reads differs from it. */
 function commit(): string {
-  const args = ['describe', '--always', '--dirty', '--abbrev=12'];
-  const { status, stdout } = spawnSync('git', args, { cwd: ROOT, encoding: 'utf8' });
-  return status === 0 ? stdout.trim() : 'unknown';
+  const git = (...args: string[]) => spawnSync('git', args, { cwd: ROOT, encoding: 'utf8' });
+  const { status, stdout } = git('rev-parse', '--short=12', 'HEAD');
+  if (status !== 0) return 'unknown';
+  const changed = git('status', '--porcelain', '--', ...SOURCES, ':!bench/results').stdout;
+  return changed === '' ? stdout.trim() : `${stdout.trim()}-dirty`;
 }

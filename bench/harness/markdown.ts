@@ -1,3 +1,5 @@
+import type { Ratio } from '../peers/statistics.js';
+
 /** A table. The first column is left-aligned, the others right-aligned. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |`;
@@ -21,4 +23,14 @@ export function count(value: number): string {
 export function size(bytes: number | undefined): string {
   if (bytes === undefined) return '';
   return bytes >= 2 ** 30 ? `${(bytes / 2 ** 30).toFixed(2)} GiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+}
+
+/** A ratio, with its interval if it has one: that takes more than one round. */
+export function shownRatio({ ratio, low, high }: Ratio): string {
+  return low === high ? digits(ratio) : `${digits(ratio)} [${digits(low)}, ${digits(high)}]`;
+}
+
+/** The number of rounds behind a table. */
+export function shownRounds(rounds: number): string {
+  return rounds === 1 ? '1 round' : `${rounds} rounds`;
 }

@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
 /** The measurements of a process: single values, and values by round. */
 export interface Measured {
   readonly figures: Readonly<Record<string, number>>;
@@ -20,6 +22,17 @@ export function collect(): void {
     const { user, system } = process.cpuUsage(before);
     if ((user + system) / 1000 < IDLE_MS) return;
   }
+}
+
+/** A closed store stays reachable until its background work has had a turn, which can be one in 16. */
+const SETTLING_TURNS = 64;
+
+/** Frees closed stores. Otherwise one can be counted before a measurement of memory, and be gone after it. */
+export async function settle(): Promise<void> {
+  for (let turn = 0; turn < SETTLING_TURNS; turn++) await sleep(0);
+  collect();
+  // Finalizers run in a later turn, and release more.
+  await sleep(0);
 }
 
 /** Collects young objects, so that the next measurement does not include garbage of the previous one. */

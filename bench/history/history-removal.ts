@@ -72,7 +72,12 @@ async function measureRemoval(
   store.check();
   return {
     figures: {
-      ...{ before, with: withHistory, after, kept, until, left: past },
+      before,
+      with: withHistory,
+      after,
+      kept,
+      until,
+      left: past,
       ...figuresOf('usual', usual),
       ...figuresOf('release', releasing),
       ...figuresOf('first', first),

@@ -1,13 +1,8 @@
 import type { Figures } from '../harness/figures.js';
 import type { Order } from '../harness/launch.js';
-import { count, digits, size, table } from '../harness/markdown.js';
-import { meets, median, ratioOf } from '../peers/statistics.js';
+import { count, digits, shownRatio, shownRounds, size, table } from '../harness/markdown.js';
+import { median, ratioOf } from '../peers/statistics.js';
 import { storedReport } from './stored-report.js';
-
-/** The goal for reads of the newest state: the relative time with all history. */
-const WINDOW_GOAL = 1.15;
-/** The goal for reads of past states, relative to the newest state. */
-const PAST_GOAL = 3;
 
 const READS: Readonly<Record<string, string>> = {
   get: 'get by primary key',
@@ -17,66 +12,56 @@ const READS: Readonly<Record<string, string>> = {
   scanByPriority: 'scan of a changed index, per row',
 };
 
-/** Returns the tables of this benchmark as Markdown. */
+/** Returns the tables of the measured parts as Markdown. */
 export function report(figures: Figures): string {
   const parts = [
     ...figures.orders('head').map((order) => head(figures, order)),
-    ...pastOrders(figures).map((order) => past(figures, order)),
+    past(figures),
     opening(figures),
     ...figures.orders('below').map((order) => below(figures, order)),
     historyRemoval(figures),
     ...storedReport(figures),
   ];
-  return [...parts.filter((part) => part !== ''), `Measured on ${figures.about}.`].join('\n\n');
-}
-
-/** A relative time, and whether it meets the goal. */
-function compared(figures: Figures, order: Order, [than, what]: readonly [string, string], goal: number): string[] {
-  const [without, having] = [figures.series(order, than), figures.series(order, what)];
-  const { ratio, low, high } = ratioOf(without, having);
-  const met = meets({ ratio: 1 / ratio, low: 1 / high, high: 1 / low }, 1 / goal);
-  const interval = `${digits(ratio)} [${digits(low)}, ${digits(high)}]`;
-  return [digits(median(without)), digits(median(having)), interval, met ? 'yes' : 'no'];
+  return parts.filter((part) => part !== '').join('\n\n');
 }
 
 function head(figures: Figures, order: Order): string {
-  const rows = Object.entries(READS).map(([name, title]) => [
-    title,
-    ...compared(figures, order, [`${name}.none`, `${name}.window`], WINDOW_GOAL),
-  ]);
+  const rows = Object.entries(READS).map(([name, title]) => {
+    const [without, having] = [figures.series(order, `${name}.none`), figures.series(order, `${name}.window`)];
+    return [title, digits(median(without)), digits(median(having)), shownRatio(ratioOf(without, having))];
+  });
   const versions = count(figures.median(order, 'past')!);
-  const rounds = figures.series(order, 'get.none').length;
+  const rounds = shownRounds(figures.series(order, 'get.none').length);
   return [
-    `**Reads of the newest state, with ${versions} old versions and without**, in ns; ${count(order.rows)} rows, ` +
-      `${rounds} rounds. The goal is a ratio of ${WINDOW_GOAL} or less:`,
-    table(['read', 'without', 'with', 'ratio [95 %]', 'met'], rows),
+    `**Reads of the newest state, with ${versions} old versions and without**, in ns; ` +
+      `${count(order.rows)} rows, ${rounds}:`,
+    table(['read', 'without', 'with', 'ratio'], rows),
   ].join('\n\n');
 }
 
-function pastOrders(figures: Figures): readonly Order[] {
-  return figures.orders('views').toSorted((a, b) => Number(a['versions']) - Number(b['versions']));
-}
-
-function past(figures: Figures, order: Order): string {
-  const title = (name: string) => READS[name]!;
-  const lines: readonly (readonly [name: string, title: string, than: string, what: string])[] = [
-    ['get', `${title('get')}, from the middle`, 'head', 'middle'],
-    ['get', `${title('get')}, 100 views in turn`, 'head', 'past'],
-    ['get', `${title('get')}, 100 views in turn, compared with a table of as many rows as versions`, 'wide', 'past'],
-    ['range', `${title('range')}, 100 views in turn`, 'head', 'past'],
-    ['range', `${title('range')}, the oldest view`, 'head', 'oldest'],
-    ['scan', `${title('scan')}, from the middle`, 'head', 'past'],
-    ['scanByPriority', `${title('scanByPriority')}, from the middle`, 'head', 'past'],
+function past(figures: Figures): string {
+  const orders = figures.orders('views').toSorted((a, b) => Number(a['versions']) - Number(b['versions']));
+  if (orders.length === 0) return '';
+  const lines: readonly (readonly [name: string, view: string, than: string, what: string])[] = [
+    ['get', 'from the middle', 'head', 'middle'],
+    ['get', '100 views in turn', 'head', 'past'],
+    ['get', 'the same, relative to a table of as many rows as versions', 'wide', 'past'],
+    ['range', 'the oldest view', 'head', 'oldest'],
+    ['range', '100 views in turn', 'head', 'past'],
+    ['scan', 'from the middle', 'head', 'past'],
+    ['scanByPriority', 'from the middle', 'head', 'past'],
   ];
-  const rows = lines.map(([name, what, than, view]) => [
-    what,
-    ...compared(figures, order, [`${name}.${than}`, `${name}.${view}`], PAST_GOAL),
+  const rows = lines.map(([name, view, than, what]) => [
+    `${READS[name]!}, ${view}`,
+    ...orders.map((order) =>
+      shownRatio(ratioOf(figures.series(order, `${name}.${than}`), figures.series(order, `${name}.${what}`))),
+    ),
   ]);
-  const versions = count(Number(order['versions']));
+  const heads = orders.map((order) => `${count(order.rows)} rows × ${count(Number(order['versions']))} versions`);
+  const rounds = shownRounds(figures.series(orders[0]!, 'get.head').length);
   return [
-    `**Reads of old views and of the newest state**, in ns; ${count(order.rows)} rows with ${versions} versions ` +
-      `each. The goal is a ratio of ${PAST_GOAL} or less, for scans with up to 2 versions per row:`,
-    table(['read', 'newest', 'old', 'ratio [95 %]', 'met'], rows),
+    `**Time of a read of an old view, relative to one of the newest state**; ${rounds}:`,
+    table(['read', ...heads], rows),
   ].join('\n\n');
 }
 
@@ -104,24 +89,20 @@ function opening(figures: Figures): string {
 
 function below(figures: Figures, order: Order): string {
   const each = (name: string) => digits(median(figures.series(order, name)));
-  const beside = (name: string) => {
-    const { ratio, low, high } = ratioOf(figures.series(order, 'insert'), figures.series(order, name));
-    return `${digits(ratio)} [${digits(low)}, ${digits(high)}]`;
-  };
   const [all, window] = ['all', 'window'].map((name) => figures.median(order, name)!) as [number, number];
   const rows = [
-    ['bytes per version, without a window', digits(all), ''],
-    ['bytes per version, with a window of 1,000 batches', digits(window), digits(window / all)],
-    ['checkpoints, included in these', size(figures.median(order, 'checkpointBytes')), ''],
-    ['insert all rows in one transaction, ms', each('insert'), ''],
-    ['`asOf`, 2,500 batches from a checkpoint, ms', each('open'), beside('open')],
-    ['`asOf` of the next offset, ms', each('next'), beside('next')],
-    ['`asOf` of an offset in a rebuilt range, ms', each('far'), beside('far')],
+    ['bytes per version, without a window', digits(all)],
+    ['bytes per version, with a window of 1,000 batches', digits(window)],
+    ['checkpoints, included in these', size(figures.median(order, 'checkpointBytes'))],
+    ['for comparison: insert all rows in one transaction, ms', each('insert')],
+    ['`asOf`, 2,500 batches from a checkpoint, ms', each('open')],
+    ['`asOf` of the next offset, ms', each('next')],
+    ['`asOf` of an offset in a rebuilt range, ms', each('far')],
   ];
   const versions = count(order.rows * Number(order['versions']));
   return [
     `**States older than the window**; ${count(order.rows)} rows, ${versions} versions:`,
-    table(['', 'value', 'relative to no window, or to the insert [95 %]'], rows),
+    table(['', 'value'], rows),
   ].join('\n\n');
 }
 

@@ -1,6 +1,6 @@
 import type { Figures } from '../harness/figures.js';
 import type { Order } from '../harness/launch.js';
-import { count, digits, size, table } from '../harness/markdown.js';
+import { count, digits, shownRatio, size, table } from '../harness/markdown.js';
 import { median, ratioOf } from '../peers/statistics.js';
 
 /** The tables about a log in files; none if it was not measured. */
@@ -22,7 +22,7 @@ export function storedReport(figures: Figures): readonly string[] {
     row('batches', 'storedWrite', bytes('log')),
     row('indexes', 'storedWrite', bytes('indexes')),
     row('snapshots and checkpoints', 'storedWrite', bytes('snapshots')),
-    row('opening, ms', 'storedOpening', ms('open')),
+    row('opening and a first read, ms', 'storedOpening', ms('open')),
     row('memory after opening', 'storedOpening', bytes('memory')),
     row('first `asOf` of a random offset or time, ms', 'storedOpening', ms('asOf')),
     row('the longest of these, ms', 'storedOpening', (order) => digits(figures.max(order, 'asOf'))),
@@ -35,7 +35,7 @@ export function storedReport(figures: Figures): readonly string[] {
     row('`memoir rows --at`, with start-up, ms', 'storedCommands', ms('rows')),
   ];
   return [
-    '**A log in files**: 10,000 accounts, each transaction a changed row and an event; production mode, files in the ' +
+    '**A log in files**: 10,000 accounts, each transaction a changed row and an event; files in the ' +
       'page cache. SQLite has the events alone, indexed by stream and position:',
     table(['transactions', ...written.map(({ rows: length }) => count(length))], rows),
     ...figures.orders('storedCommits').map((order) => commits(figures, order)),
@@ -45,8 +45,7 @@ export function storedReport(figures: Figures): readonly string[] {
 /** A time, and its ratio to another with the 95 % interval. */
 function beside(ours: readonly number[], theirs: readonly number[]): string {
   if (theirs.length === 0) return digits(median(ours));
-  const { ratio, low, high } = ratioOf(theirs, ours);
-  return `${digits(median(ours))}; ${digits(ratio)} [${digits(low)}, ${digits(high)}]`;
+  return `${digits(median(ours))}; ${shownRatio(ratioOf(theirs, ours))}`;
 }
 
 function commits(figures: Figures, order: Order): string {

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { FOLDER } from '../durable/places.js';
 import { bytesInUse, collectYoung, sink, type Measured } from '../harness/measure.js';
 import { openBank, openEvents, pay, QUIET_ACCOUNTS, QUIET_EVENTS, writeEvents, type Bank } from './bank.js';
 
@@ -14,10 +15,7 @@ interface StoredOrder {
   readonly hasSqlite: boolean;
 }
 
-/** All parts of a run use the folders in this one. It is not in the orders, which identify jobs across runs. */
-export const ROOT_VARIABLE = 'MEMOIR_BENCH_FOLDER';
-
-const folderOf = ({ rows }: StoredOrder): string => join(process.env[ROOT_VARIABLE]!, `bank-${rows}`);
+const folderOf = ({ rows }: StoredOrder): string => join(process.env[FOLDER]!, `bank-${rows}`);
 
 async function timed(work: () => unknown): Promise<number> {
   const begin = performance.now();
@@ -42,11 +40,12 @@ export async function storedOpening(order: StoredOrder): Promise<Measured> {
   const before = bytesInUse();
   const begin = performance.now();
   await using bank = await openBank({ dir: folderOf(order) });
+  bank.read((db) => db.accounts.first());
   const open = performance.now() - begin;
   const memory = bytesInUse() - before;
   const offset = 1 + Math.floor(Math.random() * order.rows);
   const point = Math.random() < 0.5 ? offset : new Date(bank.batch(offset).at);
-  return { figures: { open, memory, asOf: await timed(() => (sink.sum += bank.asOf(point).accounts.size)) } };
+  return { figures: { open, memory, asOf: await timed(() => (sink.sum += bank.asOf(point).accounts.first()!.cents)) } };
 }
 
 /** The time of a read of each quiet account, in ms for one. */

@@ -1,5 +1,6 @@
 import { collect, Stopwatch, type Measured } from '../harness/measure.js';
 import type { Order } from '../harness/launch.js';
+import { modeOf } from '../harness/mode.js';
 import { median } from '../peers/statistics.js';
 import { STATUSES } from '../peers/rows.js';
 import { insertAll, tasksStore, type TaskStore } from '../scale/tasks.js';
@@ -19,8 +20,9 @@ interface LiveOrder extends Order {
 const WRITES = 100;
 
 /** Times a write to a store with subscribers and live queries, and checks that they are notified of it. */
-function write({ rows, subscribers, others, affected, repeats }: LiveOrder): Measured {
-  const store = tasksStore();
+function write(order: LiveOrder): Measured {
+  const { rows, subscribers, others, affected, repeats } = order;
+  const store = tasksStore(undefined, { mode: modeOf(order) });
   insertAll(store, 0, rows);
   let [batches, results] = [0, 0];
   for (let i = 0; i < subscribers; i++) store.changes().subscribe(() => batches++);

@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util';
 
-import { Figures } from '../harness/figures.js';
-import { build, run } from '../harness/launch.js';
+import { print } from '../harness/figures.js';
+import { build, rotated, run } from '../harness/launch.js';
 import { wholeOf } from '../peers/options.js';
 import { casesOf } from './cases.js';
 import { report } from './report.js';
@@ -19,6 +19,6 @@ if (values.help) {
   const rounds = wholeOf('rounds', values.rounds, smoke ? 1 : 9, 1);
   build();
   const jobs = Object.values(casesOf(smoke)).map((order) => ({ ...order, rounds }));
-  const inTurn = (_: unknown, round: number) => jobs.map((_job, k) => jobs[(round - 1 + k) % jobs.length]!);
-  console.log(report(new Figures([run('live', jobs, smoke, { inTurn })])));
+  const inTurn = (_: unknown, round: number) => rotated(jobs, round);
+  print(run('live', jobs, smoke, { inTurn }), report);
 }

@@ -1,8 +1,7 @@
-import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
 import { waitForTurn } from '../harness/lockstep.js';
-import { bytesInUse, collect } from '../harness/measure.js';
+import { bytesInUse, collect, settle } from '../harness/measure.js';
 import { kindOf } from './kinds.js';
 import type { Peer, PeerKind } from './peer.js';
 import { readRows, type Row } from './rows.js';
@@ -18,22 +17,11 @@ export interface Order {
   readonly data: string;
   /** Whether to measure memory, too, for which the rows are loaded twice. */
   readonly memory: boolean;
-  /** Whether `runInLockstep` has started the process. Not with W1read. */
+  /** Whether `runInLockstep` has started the process. */
   readonly lockstep?: boolean;
 }
 
 const gauge: Gauge = { heap: bytesInUse, collect };
-
-/**
- * Collects all garbage. It takes several turns: dereferenced WeakRefs live until the end of a turn, finalizers run
- * later.
- */
-async function settle(): Promise<void> {
-  for (let turn = 0; turn < 5; turn++) {
-    await setImmediate();
-    collect();
-  }
-}
 
 /** Range scans in the warm-up. The start of a scan runs once per 100 rows, so it needs many scans to be compiled. */
 const WARM_RANGES = 5000;
@@ -50,20 +38,27 @@ async function drive(order: Order): Promise<Measured> {
   const warm = Math.min(kind.rowsMax === undefined ? 10_000 : 2000, order.rows);
   const all = await readRows(order.data, order.rows + 2 * writesOf(order));
   for (let i = 0; i < 2; i++) {
-    const lookups = Math.min(20_000, warm);
-    const plan: Plan = { rows: warm, cap: order.cap, only: order.only, lookups, ranges: WARM_RANGES };
+    const plan: Plan = {
+      rows: warm,
+      cap: order.cap,
+      only: order.only,
+      lookups: warm,
+      ranges: Math.min(WARM_RANGES, warm),
+    };
     const idle: Gauge = { heap: () => 0, collect: () => {} };
     const peer = make();
     warmedUp.push(peer);
     await new Run(peer, all.slice(0, warm + Math.floor(warm / 5)), limited(plan, kind), idle, kind.format).go();
   }
-  await settle();
-  const plan: Plan = { rows: order.rows, cap: order.cap, only: order.only, lookups: 200_000, ranges: RANGES };
+  const lookups = Math.min(200_000, 20 * order.rows);
+  const plan: Plan = { rows: order.rows, cap: order.cap, only: order.only, lookups, ranges: RANGES };
   const measures = order.memory && kind.offHeap !== true;
+  // First, so that no other large store is freed meanwhile.
+  const copies = measures ? await bytesOfCopies(make, all.slice(0, order.rows)) : 0;
+  await settle();
   const used = { ...(measures ? gauge : withoutMemory), ...(order.lockstep === true && { waitForTurn }) };
   const { ns, checks, bytes } = await new Run(make(), all, limited(plan, kind), used, kind.format).go();
-  if (!measures) return { ns, checks, bytes: {} };
-  return { ns, checks, bytes: withoutRows(bytes, await bytesOfCopies(make, all.slice(0, order.rows))) };
+  return { ns, checks, bytes: measures ? withoutRows(bytes, copies) : {} };
 }
 
 function limited(plan: Plan, { rangesMax }: PeerKind): Plan {
@@ -75,22 +70,21 @@ function withoutRows(bytes: Measured['bytes'], copies: number): Measured['bytes'
   return row === undefined ? bytes : { ...bytes, row: row - copies, copies };
 }
 
-/** Bytes per copied row; 0 if the store holds the original objects. */
+/** Bytes per copied row: what is freed with the copies, once their store is gone. 0 if it makes no copies. */
 async function bytesOfCopies(make: () => Peer, rows: readonly Row[]): Promise<number> {
-  await settle();
-  const before = gauge.heap();
   const copies = copiesOf(make(), rows);
   if (copies === undefined) return 0;
   await settle();
-  const bytes = (gauge.heap() - before) / copies.length;
-  return copies.length === 0 ? 0 : bytes - 8; // without the 8 bytes per element of the array
+  const before = gauge.heap();
+  copies.fill(undefined);
+  return (before - gauge.heap()) / copies.length;
 }
 
 /** Returns the rows of a store, without keeping the store reachable. */
-function copiesOf(peer: Peer, rows: readonly Row[]): readonly Row[] | undefined {
+function copiesOf(peer: Peer, rows: readonly Row[]): (Row | undefined)[] | undefined {
   if (peer.copies === undefined) return undefined;
   peer.load(rows);
-  const copies = peer.copies().slice(); // a copy has no spare capacity
+  const copies = [...peer.copies()];
   peer.close();
   return copies;
 }

@@ -1,13 +1,13 @@
-import { writeFileSync } from 'node:fs';
-import { cpus, loadavg, totalmem } from 'node:os';
-import { join } from 'node:path';
+import { loadavg } from 'node:os';
 
+import { shownOrigin } from '../harness/figures.js';
+import { originOf, rotated, save } from '../harness/launch.js';
 import { kindOf } from './kinds.js';
-import { heapFlag, measure } from './measure.js';
+import { heapFlag, measureRound } from './measure.js';
 import { readOptions, USAGE, type Options } from './options.js';
-import { MEMOIR, RESULTS } from './places.js';
-import { isGo, output, prepare, versionsOf } from './prepare.js';
-import { report, ROUNDS_MIN } from './report.js';
+import { MEMOIR } from './places.js';
+import { isGo, prepare, versionsOf } from './prepare.js';
+import { report } from './report.js';
 import { Results, type Sample } from './results.js';
 
 /** Peers that run with the same number of rows. */
@@ -36,28 +36,23 @@ function setupOf(peer: string, { builds }: Options): string | undefined {
   return kindOf(peer, entryOf(peer, builds)).setup;
 }
 
-/** Runs every peer once per round. The order rotates, so that no peer is always first or last. */
-function measureAll(group: Group, options: Options, data: string): readonly Sample[] {
-  const { peers, rows } = group;
-  const { cap, only, builds } = options;
-  return Array.from({ length: options.rounds }, (_, i) => i).flatMap((i) =>
-    peers.map((_peer, k) => {
-      const peer = peers[(i + k) % peers.length]!;
-      const begin = Date.now();
-      const order = { peer, memoir: entryOf(peer, builds), rows, cap, only, data, memory: true };
-      const sample = { peer, rows, round: i + 1, ...measure(order) };
-      const seconds = ((Date.now() - begin) / 1000).toFixed(0);
-      console.error(`round ${i + 1} of ${options.rounds}: ${peer}, ${rows} rows, ${seconds} s, load ${load()}`);
-      return sample;
-    }),
-  );
+/** Runs every peer once per round. Memory hardly varies, so the first round alone measures it. */
+async function measureAll({ peers, rows }: Group, options: Options, data: string): Promise<readonly Sample[]> {
+  const { cap, only, builds, lockstep } = options;
+  const samples: Sample[] = [];
+  for (let round = 1; round <= options.rounds; round++) {
+    const begin = Date.now();
+    const common = { rows, cap, only, data, lockstep, memory: round === 1 };
+    const orders = rotated(peers, round).map((peer) => ({ ...common, peer, memoir: entryOf(peer, builds) }));
+    const results = await measureRound(orders);
+    samples.push(...results.map((result, i) => ({ peer: orders[i]!.peer, rows, round, ...result })));
+    const seconds = ((Date.now() - begin) / 1000).toFixed(0);
+    console.error(`round ${round} of ${options.rounds}: ${rows} rows, ${seconds} s, load ${loadavg()[0]!.toFixed(1)}`);
+  }
+  return samples;
 }
 
-function load(): string {
-  return loadavg()[0]!.toFixed(1);
-}
-
-function main(options: Options): void {
+async function main(options: Options): Promise<void> {
   const { peers, data } = prepare(options);
   const groups = groupsOf(peers, options.rows);
   console.error(
@@ -65,29 +60,24 @@ function main(options: Options): void {
   );
   const setups = Object.fromEntries(peers.filter((peer) => !isGo(peer)).map((peer) => [peer, setupOf(peer, options)]));
   for (const [peer, setup] of Object.entries(setups)) if (setup !== undefined) console.error(`${peer}: ${setup}`);
-  if (options.rounds < ROUNDS_MIN)
-    console.error(`with fewer than ${ROUNDS_MIN} rounds, the report does not say whether goals are met`);
 
-  const samples = groups.flatMap((group) => measureAll(group, options, data));
+  const samples: Sample[] = [];
+  for (const group of groups) samples.push(...(await measureAll(group, options, data)));
   const results = groups.map(({ rows }) => new Results(rows, samples));
   const mismatches = results.flatMap((one) => one.mismatches());
-  const [cpu] = cpus();
-  const about = {
-    made: new Date().toISOString(),
-    machine: { cpu: cpu?.model, cores: cpus().length, memory: totalmem() },
-    versions: versionsOf(peers),
-    commit: output('git', ['describe', '--always', '--dirty', '--abbrev=12']),
+  const run = {
+    bench: 'peers',
+    smoke: options.smoke,
+    ...originOf(versionsOf(peers)),
     setups,
-    ...{ options, flags: groups.map(({ rows }) => heapFlag(rows)) },
+    options,
+    mismatches,
+    samples,
   };
-  const smoke = options.smoke ? 'smoke-' : '';
-  const path = join(RESULTS, `${smoke}peers-${options.rows}-${about.made.replaceAll(/[:.]/g, '-')}.json`);
-  writeFileSync(path, `${JSON.stringify({ ...about, mismatches, samples }, undefined, 1)}\n`);
-
+  console.error(save(run));
   console.log(results.map(report).join('\n\n'));
-  console.log(
-    `\n${about.commit}, ${cpu?.model ?? '?'}, ${cpus().length} cores, ${JSON.stringify(about.versions)}\n${path}`,
-  );
+  console.log(`\n\`memoir-default\` runs in the default mode, other builds of memoir in production mode.`);
+  console.log(`Measured at ${shownOrigin(run)}.`);
   for (const { peer, workload, rows, round, got, expected, of } of mismatches)
     console.error(
       `${workload} (${rows} rows, round ${round}): the checksum of ${peer} is ${got}, that of ${of} ${expected}`,
@@ -100,7 +90,7 @@ if (process.argv.includes('--help')) {
   process.exit(0);
 }
 try {
-  main(readOptions(process.argv.slice(2)));
+  await main(readOptions(process.argv.slice(2)));
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
   process.exitCode = 2;

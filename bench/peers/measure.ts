@@ -1,5 +1,5 @@
-import { runCommand } from '../harness/launch.js';
-import type { Command } from '../harness/lockstep.js';
+import { ROOT, runCommand } from '../harness/launch.js';
+import { runInLockstep, type Command } from '../harness/lockstep.js';
 import type { Order } from './driver.js';
 import { DRIVER, GO_HARNESS } from './places.js';
 import { isGo } from './prepare.js';
@@ -14,7 +14,7 @@ export function heapFlag(rows: number): string {
 const TIMEOUT = 30 * 60_000;
 
 /** The command that runs a peer once. */
-export function peerCommand(order: Order): Command {
+function peerCommand(order: Order): Command {
   const { peer, rows, cap, data, only, memory, lockstep = false } = order;
   const options = { std: peer === 'go-memdb-std', rows, cap, data, only: only.join(','), memory, lockstep };
   const [program, args] = isGo(peer)
@@ -23,7 +23,10 @@ export function peerCommand(order: Order): Command {
   return { name: peer, program, args };
 }
 
-/** Runs a peer once, in a new process. */
-export function measure(order: Order): Measured {
-  return runCommand(peerCommand(order), TIMEOUT) as Measured;
+/** Runs each peer once, in a new process: one after the other, or in lockstep if their orders say so. */
+export async function measureRound(orders: readonly Order[]): Promise<readonly Measured[]> {
+  const commands = orders.map(peerCommand);
+  const inLockstep = orders.some(({ lockstep }) => lockstep);
+  const results = inLockstep ? await runInLockstep(commands, ROOT) : commands.map((one) => runCommand(one, TIMEOUT));
+  return (results as readonly Measured[]).map((result, i) => (orders[i]!.memory ? result : { ...result, bytes: {} }));
 }

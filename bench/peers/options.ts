@@ -17,19 +17,24 @@ export interface Options {
   readonly only: readonly string[];
   /** Other builds to compare with the current one. */
   readonly builds: readonly Build[];
+  readonly lockstep: boolean;
   readonly smoke: boolean;
   readonly install: boolean;
 }
 
 export const USAGE = `npm run bench:peers -- [options]
   --rows 100000              rows to load
-  --rounds 9                 runs per peer; goals need at least 9
+  --rounds 9                 runs per peer
   --cap 20000                maximum rows per workload that writes; the default is a tenth of the rows
-  --peers a,b                some of memoir, go-memdb, go-memdb-std, ${kindNames().join(', ')}
+  --peers a,b                some of memoir, memoir-default, go-memdb, go-memdb-std, ${kindNames().join(', ')}
   --only W1,W5hit            some of ${WORKLOADS.join(', ')}
   --memoir [name=]path       dist/index.js of another build, to compare as memoir@name; can be repeated
+  --lockstep                 time each workload on one peer right after the other; for memoir and go-memdb
   --smoke                    1,000 rows, one round, with memoir, native-map and, if Go is installed, go-memdb
   --install                  install Go and go-memdb with apt-get, as root`;
+
+/** The workloads that memoir and go-memdb have in common. */
+const IN_LOCKSTEP = WORKLOADS.filter((name) => !name.startsWith('W12json'));
 
 /** Parses the command line. Throws if an option is invalid. */
 export function readOptions(args: readonly string[]): Options {
@@ -38,13 +43,20 @@ export function readOptions(args: readonly string[]): Options {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      ...{ rows: text, rounds: text, cap: text, peers: text, only: text, smoke: flag, install: flag },
+      rows: text,
+      rounds: text,
+      cap: text,
+      peers: text,
+      only: text,
+      lockstep: flag,
+      smoke: flag,
+      install: flag,
       memoir: { type: 'string', multiple: true },
     },
   });
-  const { smoke, install } = values;
+  const { lockstep, smoke, install } = values;
   const builds = (values.memoir ?? []).map(buildOf);
-  const all = ['memoir', 'go-memdb', ...kindNames()];
+  const all = ['memoir', 'memoir-default', 'go-memdb', ...kindNames()];
   const usual = smoke ? ['memoir', 'go-memdb', 'native-map'] : all;
   const peers = listOf(values.peers, usual, [...all, 'go-memdb-std']);
   return {
@@ -52,8 +64,11 @@ export function readOptions(args: readonly string[]): Options {
     rounds: wholeOf('rounds', values.rounds, smoke ? 1 : 9, 1),
     cap: wholeOf('cap', values.cap, 20_000, 100),
     peers: [...peers, ...builds.map(({ name }) => name)],
-    only: listOf(values.only, [], WORKLOADS),
-    ...{ builds, smoke, install },
+    only: listOf(values.only, lockstep ? IN_LOCKSTEP : [], WORKLOADS),
+    builds,
+    lockstep,
+    smoke,
+    install,
   };
 }
 

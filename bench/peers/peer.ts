@@ -55,6 +55,8 @@ export interface Peer {
   insert(rows: readonly Row[]): void;
   update(updates: readonly Update[]): void;
   delete(ids: readonly string[]): void;
+  /** Does the work that the store has put off until its indexes are read. Each timed write ends with it. */
+  finish?(): void;
   read<A>(body: (reader: Reader) => A): A;
   /** Undefined if the store has no views. */
   hold?(): Held;

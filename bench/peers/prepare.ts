@@ -2,10 +2,10 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-import { build } from '../harness/launch.js';
+import { build, RESULTS, ROOT } from '../harness/launch.js';
 import { kindOf } from './kinds.js';
 import type { Options } from './options.js';
-import { GO_HARNESS, HERE, RESULTS, ROOT } from './places.js';
+import { GO_HARNESS, HERE } from './places.js';
 import { writeRows } from './rows.js';
 
 const GOPATH = '/usr/share/gocode';
@@ -13,29 +13,35 @@ const GO_PACKAGES = ['golang-go', 'golang-github-hashicorp-go-memdb-dev'];
 const MSGPACK_PACKAGE = 'golang-github-hashicorp-go-msgpack-dev';
 
 /** The command that installs what the Go program needs, on Debian and as root. */
-export const INSTALL_GO = `apt-get install --no-install-recommends ${[...GO_PACKAGES, MSGPACK_PACKAGE].join(' ')}`;
+const INSTALL_GO = `apt-get install --no-install-recommends ${[...GO_PACKAGES, MSGPACK_PACKAGE].join(' ')}`;
+
+type Needs = Pick<Options, 'peers' | 'rows' | 'smoke' | 'install'>;
 
 /** Builds the peers and generates the rows. If something is missing, throws an error that says how to install it. */
-export function prepare(options: Options): { readonly peers: readonly string[]; readonly data: string } {
+export function prepare(options: Needs): { readonly peers: readonly string[]; readonly data: string } {
   const peers = withGo(options);
-  const packages = peers.flatMap((name) => (isGo(name) ? [] : (kindOf(name).package ?? [])));
-  if (packages.some((name) => !existsSync(join(HERE, 'node_modules', name))))
-    run('npm', ['ci', '--no-audit', '--no-fund'], HERE);
+  if (!peers.every(isInstalled)) run('npm', ['ci', '--no-audit', '--no-fund'], HERE);
   build();
   if (peers.some(isGo)) buildMemdb();
   return { peers, data: rowsFile(options.rows) };
 }
 
+/** Whether the package of a peer, if it has one, is installed. */
+export function isInstalled(peer: string): boolean {
+  const name = isGo(peer) ? undefined : kindOf(peer).package;
+  return name === undefined || existsSync(join(HERE, 'node_modules', name));
+}
+
 /** Builds the program with go-memdb, and with msgpack if it is installed. */
-export function buildMemdb(): void {
+function buildMemdb(): void {
   buildGo(join(HERE, 'go'), GO_HARNESS, hasMsgpack() ? ['-tags', 'msgpack'] : []);
 }
 
-export function hasMemdb(): boolean {
+function hasMemdb(): boolean {
   return hasGo('github.com/hashicorp/go-memdb');
 }
 
-export function hasMsgpack(): boolean {
+function hasMsgpack(): boolean {
   return existsSync(join(GOPATH, 'src/github.com/hashicorp/go-msgpack'));
 }
 
@@ -66,15 +72,15 @@ export function isGo(name: string): boolean {
 }
 
 /** The peers that can run. Those in Go are optional in a smoke run. */
-function withGo({ peers, smoke, install }: Options): readonly string[] {
+function withGo({ peers, smoke, install }: Needs): readonly string[] {
   if (!peers.some(isGo)) return peers;
   if (install && !(hasMemdb() && hasMsgpack())) {
     run('apt-get', ['update', '-qq'], ROOT);
     run('apt-get', ['install', '-y', '-qq', '--no-install-recommends', ...GO_PACKAGES, MSGPACK_PACKAGE], ROOT);
   }
-  if (hasMemdb()) return peers;
+  if (hasMemdb() && hasMsgpack()) return peers;
   if (!smoke)
-    throw new Error(`go-memdb needs Go and a Go package. Install them, or pass --install as root:\n  ${INSTALL_GO}`);
+    throw new Error(`go-memdb needs Go and two Go packages. Install them, or pass --install as root:\n  ${INSTALL_GO}`);
   console.error(`skipping go-memdb. To include it, run:\n  ${INSTALL_GO}`);
   return peers.filter((name) => !isGo(name));
 }

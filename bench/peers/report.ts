@@ -1,6 +1,5 @@
-import { MEMORY_GOAL, speedGoal } from '../goals.js';
 import type { Figure, Results } from './results.js';
-import { meets, type Ratio } from './statistics.js';
+import type { Ratio } from './statistics.js';
 import { TITLES } from './titles.js';
 import { WORKLOADS } from './workload.js';
 
@@ -12,14 +11,10 @@ const BYTES: Readonly<Record<string, string>> = {
   W12json: 'serialized bytes per row, JSON',
 };
 
-/** With fewer rounds, the intervals are too wide to say whether a goal is met. */
-export const ROUNDS_MIN = 9;
-
 interface Line {
   readonly name: string;
   readonly title: string;
   readonly figure: Figure;
-  readonly goal?: (rows: number) => number | undefined;
 }
 
 const LINES: readonly Line[] = [
@@ -27,13 +22,11 @@ const LINES: readonly Line[] = [
     name,
     title: TITLES[name],
     figure: ({ ns }: { readonly ns: Readonly<Record<string, number>> }) => ns[name],
-    goal: (rows: number) => speedGoal(name, rows),
   })),
   ...Object.entries(BYTES).map(([name, title]) => ({
     name: 'bytes',
     title,
     figure: ({ bytes }: { readonly bytes: Readonly<Record<string, number>> }) => bytes[name],
-    ...(name === 'row' ? { goal: () => MEMORY_GOAL } : {}),
   })),
 ];
 
@@ -50,8 +43,6 @@ export function report(results: Results): string {
         'go-memdb',
       ),
     );
-    for (const peer of results.peers.filter((name) => name.startsWith('memoir')))
-      parts.push(`## ${rows} rows: goals for ${peer}`, goals(results, peer));
   }
   const builds = results.peers.filter((peer) => peer.startsWith('memoir@'));
   if (builds.length > 0 && results.peers.includes('memoir'))
@@ -78,18 +69,6 @@ function ratios(results: Results, peers: readonly string[], than: string): strin
     ...peers.map((peer) => shown(results.ratio(peer, than, figure))),
   ]);
   return tableOf(['', '', ...peers], lines);
-}
-
-function goals(results: Results, peer: string): string {
-  const isJudged = results.rounds(peer) >= ROUNDS_MIN;
-  const lines = LINES.flatMap(({ name, title, figure, goal: goalOf }) => {
-    const goal = goalOf?.(results.rows);
-    const ratio = results.ratio(peer, 'go-memdb', figure);
-    if (goal === undefined || ratio === undefined) return [];
-    const verdict = meets(ratio, goal) ? 'met' : 'MISSED';
-    return [[name, title, String(goal), shown(ratio), isJudged ? verdict : 'too few rounds']];
-  });
-  return tableOf(['', '', 'goal', 'ratio', ''], lines);
 }
 
 function shown(ratio: Ratio | undefined): string {

@@ -35,11 +35,6 @@ export class Results {
     this.peers = [...new Set(this.#samples.map(({ peer }) => peer))];
   }
 
-  /** The number of rounds of a peer. */
-  rounds(peer: string): number {
-    return new Set(this.#samples.filter((sample) => sample.peer === peer).map(({ round }) => round)).size;
-  }
-
   /** The median of all rounds; undefined if the peer was not measured. */
   median(peer: string, figure: Figure): number | undefined {
     const values = this.#values(peer, figure);

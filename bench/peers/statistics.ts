@@ -52,13 +52,3 @@ function normalInterval(ratios: readonly number[], center: number): Interval {
   const margin = STUDENT[count]! * Math.sqrt(variance / count);
   return { low: center * Math.exp(mean - margin), high: center * Math.exp(mean + margin) };
 }
-
-/** A goal is met if the interval starts at 90 % of it or above. */
-export function meets({ low }: Ratio, goal: number): boolean {
-  return low >= 0.9 * goal;
-}
-
-/** A goal for a time is met if the interval ends at 110 % of it or below. */
-export function isFastEnough({ high }: Ratio, goal: number): boolean {
-  return high <= 1.1 * goal;
-}

@@ -2,8 +2,7 @@ import type { Workload } from './workload.js';
 
 /** The workloads, as described in the report. */
 export const TITLES: Record<Workload, string> = {
-  W1: 'load, 1 transaction',
-  W1read: 'the same, then read by every index',
+  W1: 'load in one transaction, per row',
   W5hit: 'get by id, existing',
   W5miss: 'get by id, missing',
   W6: 'find by compound key',
@@ -12,16 +11,16 @@ export const TITLES: Record<Workload, string> = {
   W9: 'scan by namespace, per row',
   W9s: 'scan by status, per row',
   W2: 'insert, 1 per transaction',
-  W3: 'insert, 100 per transaction',
+  W3: 'insert, 100 per transaction, per row',
   W4a: 'update, 1 per transaction',
-  W4b: 'update, 100 per transaction',
+  W4b: 'update, 100 per transaction, per row',
   W11ref: 'update again, without open views',
   W11: 'update, with 1,000 open views',
   W11read: 'get from an open view',
   W10a: 'delete, 1 per transaction',
-  W10b: 'delete, 100 per transaction',
-  W12: 'serialize, own format or msgpack, per row',
-  W12restore: 'restore from it, per row',
+  W10b: 'delete, 100 per transaction, per row',
+  W12: 'write a snapshot, per row',
+  W12restore: 'restore a snapshot, per row',
   W12json: 'serialize as JSON, per row',
-  W12jsonRestore: 'restore from it, per row',
+  W12jsonRestore: 'restore from JSON, per row',
 };

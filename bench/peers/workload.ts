@@ -4,13 +4,12 @@ import { NAMESPACES, PRIORITIES, STATUSES, type Row } from './rows.js';
 
 /** All workloads in the order of execution. The Go program has the same list. */
 export const WORKLOADS = [
-  ...['W1', 'W1read', 'W5hit', 'W5miss', 'W6', 'W7', 'W8', 'W9', 'W9s', 'W2', 'W3', 'W4a', 'W4b'],
+  ...['W1', 'W5hit', 'W5miss', 'W6', 'W7', 'W8', 'W9', 'W9s', 'W2', 'W3', 'W4a', 'W4b'],
   ...['W11ref', 'W11', 'W11read', 'W10a', 'W10b', 'W12', 'W12restore', 'W12json', 'W12jsonRestore'],
 ] as const;
 export type Workload = (typeof WORKLOADS)[number];
 
 const HELD = 1000;
-const UPDATES_WHILE_HELD = 10_000;
 /** The first range scans have a separate checksum, as some peers run only these. */
 export const FIRST_RANGES = 300;
 
@@ -96,6 +95,14 @@ export class Run {
     this.#record(name, operations, begin);
   }
 
+  /** Times writes up to the first answer from each index. */
+  #timeWrites(name: Workload, operations: number, body: () => void): void {
+    this.#time(name, operations, () => {
+      body();
+      this.#peer.finish?.();
+    });
+  }
+
   async #timeSlices(name: Workload, operations: number, body: () => Promise<unknown>): Promise<void> {
     const begin = this.#begin(name);
     await body();
@@ -121,12 +128,8 @@ export class Run {
 
   #load(): void {
     const before = this.#gauge.heap();
-    const begin = this.#begin('W1');
-    this.#peer.load(this.#base);
-    this.#record('W1', this.#base.length, begin);
-    // A store may build its indexes only when they are read.
-    this.measured.checks['W1read'] = this.#peer.read(sumByEveryIndex);
-    this.#record('W1read', this.#base.length, begin);
+    this.#timeWrites('W1', this.#base.length, () => this.#peer.load(this.#base));
+    this.measured.checks['W1'] = this.#peer.read(sumByEveryIndex);
     if (this.#wants('W1')) this.measured.bytes['row'] = (this.#gauge.heap() - before) / this.#base.length;
   }
 
@@ -203,7 +206,7 @@ export class Run {
   }
 
   #inGroups<A>(name: Workload, all: readonly A[], size: number, write: (group: readonly A[]) => void): void {
-    this.#time(name, all.length, () => {
+    this.#timeWrites(name, all.length, () => {
       for (let i = 0; i < all.length; i += size) write(all.slice(i, i + size));
     });
   }
@@ -223,26 +226,28 @@ export class Run {
   }
 
   #hold(): void {
-    const [before, during] = [this.#someUpdates(UPDATES_WHILE_HELD), this.#someUpdates(UPDATES_WHILE_HELD)];
-    if (this.#wants('W11ref')) this.#inGroups('W11ref', before, 1, (updates) => this.#peer.update(updates));
+    const updates = this.#plan.rows < 10_000 ? HELD : 10 * HELD;
+    const [before, during] = [this.#someUpdates(updates), this.#someUpdates(updates)];
+    if (this.#wants('W11ref')) this.#inGroups('W11ref', before, 1, (group) => this.#peer.update(group));
     if (this.#peer.hold === undefined) {
       for (const update of during) this.#peer.update([update]);
+      this.#peer.finish?.();
       return;
     }
     const held: Held[] = [];
     const bytes = this.#gauge.heap();
-    this.#time('W11', UPDATES_WHILE_HELD, () => {
-      for (let i = 0; i < UPDATES_WHILE_HELD; i++) {
-        if (i % (UPDATES_WHILE_HELD / HELD) === 0) held.push(this.#peer.hold!());
+    this.#timeWrites('W11', updates, () => {
+      for (let i = 0; i < updates; i++) {
+        if (i % (updates / HELD) === 0) held.push(this.#peer.hold!());
         this.#peer.update([during[i]!]);
       }
     });
-    if (this.#wants('W11')) this.measured.bytes['update'] = (this.#gauge.heap() - bytes) / UPDATES_WHILE_HELD;
+    if (this.#wants('W11')) this.measured.bytes['update'] = (this.#gauge.heap() - bytes) / updates;
     this.#timeReads('W11read', HELD * 20, () => {
       let sum = 0;
       for (let i = 0; i < HELD; i++) {
         for (let k = 0; k < 20; k++) {
-          const { id } = during[(i * 10 + k) % UPDATES_WHILE_HELD]!;
+          const { id } = during[(i * 10 + k) % updates]!;
           sum = (sum * 31 + held[i]!.get(id)!.priority) & 0xffffff;
         }
       }
@@ -269,7 +274,10 @@ export class Run {
     await this.#timeSlices(write, count, async () => (bytes = await this.#peer.serialise!()));
     this.measured.bytes[write] = bytes.length / count;
     let restored: Peer | undefined;
-    await this.#timeSlices(restore, count, async () => (restored = await this.#peer.restore!(bytes)));
+    await this.#timeSlices(restore, count, async () => {
+      restored = await this.#peer.restore!(bytes);
+      restored.finish?.();
+    });
     const again = restored!.read((reader) => reader.scanById());
     restored!.close();
     if (again.hash !== hash || again.count !== count)

@@ -5,6 +5,7 @@ import { average, count, groupBy, join, max, sum, topN, window } from 'memoir/fo
 
 import type { Order } from '../harness/launch.js';
 import { collect, timePer, type Measured } from '../harness/measure.js';
+import { modeOf } from '../harness/mode.js';
 import { Turns } from '../harness/turns.js';
 import { rowOf } from '../scale/rows.js';
 import { Task } from '../scale/tasks.js';
@@ -25,7 +26,10 @@ const events = { Moved: t.strict({ priority: t.number }) };
 /** A projection that copies all rows, for the rebuild. */
 const copies = (version: number): Projection =>
   projection({
-    ...{ name: 'copies', version, sources: tasks, from: 'rows' },
+    name: 'copies',
+    version,
+    sources: tasks,
+    from: 'rows',
     tables: { copies: table(Task, { primaryKey: 'id', indexes: { byPriority: ['priority'] } }) },
     on: {
       changes: {
@@ -47,8 +51,12 @@ const FOLDS: Readonly<Record<string, readonly Projection[]>> = {
   'groupBy, max': [groupBy({ name: 'b', of: tasks, by: 'namespace', measures: { most: max('priority') } })],
   join: [
     join({
-      ...{ name: 'c', left: tasks, right: { teams: tables.teams }, on: ['byNamespace', 'primaryKey'] },
-      ...{ row: t.strict({ id: t.string, lead: t.string, priority: t.number }), primaryKey: 'id' },
+      name: 'c',
+      left: tasks,
+      right: { teams: tables.teams },
+      on: ['byNamespace', 'primaryKey'],
+      row: t.strict({ id: t.string, lead: t.string, priority: t.number }),
+      primaryKey: 'id',
       select: ({ id, priority }, { lead }) => ({ id, lead, priority }),
     }),
   ],
@@ -56,11 +64,14 @@ const FOLDS: Readonly<Record<string, readonly Projection[]>> = {
   window: [window({ name: 'e', of: events, every: 60_000, keep: 10, measures: { n: count(), sum: sum('priority') } })],
 };
 
-/** Timed transactions. */
-const TIMES = 20_000;
+/** The rows that are updated, each in a transaction of its own. */
+function idsOf(rows: number): readonly string[] {
+  return Array.from({ length: Math.min(rows, 20_000) }, (_, k) => rowOf((k * 7919) % rows).id);
+}
 
-function storeOf(projections: readonly Projection[], rows: number) {
-  const store = createStore({ tables, events, projections, mode: 'production', keep: { batches: 1000 } });
+function storeOf(projections: readonly Projection[], job: Order) {
+  const { rows } = job;
+  const store = createStore({ tables, events, projections, mode: modeOf(job), keep: { batches: 1000 } });
   for (let i = 0; i < 50; i++)
     store.transact((tx) => void tx.teams.insert({ namespace: `ns-${String(i).padStart(3, '0')}`, lead: `lead-${i}` }));
   for (let from = 0; from < rows; from += 1000) {
@@ -72,9 +83,9 @@ function storeOf(projections: readonly Projection[], rows: number) {
 }
 
 /** Times updates with one event per transaction, to compare stores with and without a fold. */
-function folds({ rows, fold }: ProjectionOrder): Measured {
-  const store = storeOf(FOLDS[fold]!, rows);
-  const ids = Array.from({ length: TIMES }, (_, k) => rowOf((k * 7919) % rows).id);
+function folds(job: ProjectionOrder): Measured {
+  const store = storeOf(FOLDS[job.fold]!, job);
+  const ids = idsOf(job.rows);
   let times = 0;
   const body = (): void => {
     for (const id of ids) {
@@ -84,16 +95,17 @@ function folds({ rows, fold }: ProjectionOrder): Measured {
         tx.emit('Moved', { priority: times % 10 });
       });
     }
+    store.read((db) => db.tasks.first('byPriority'));
   };
-  timePer(TIMES, body);
+  timePer(ids.length, body);
   collect();
-  return { figures: { ns: timePer(TIMES, body) } };
+  return { figures: { ns: timePer(ids.length, body) } };
 }
 
 /** Measures transactions per second during a rebuild and without one. */
-async function rebuild({ rows }: ProjectionOrder): Promise<Measured> {
-  const store = storeOf([copies(1)], rows);
-  const ids = Array.from({ length: TIMES }, (_, k) => rowOf((k * 7919) % rows).id);
+async function rebuild(job: ProjectionOrder): Promise<Measured> {
+  const store = storeOf([copies(1)], job);
+  const ids = idsOf(job.rows);
   // The priority of a row changes every time, as an update without a change appends no batch.
   let written = 0;
   const during = async (work: Promise<unknown>): Promise<{ readonly ns: number; readonly ms: number }> => {
@@ -103,7 +115,7 @@ async function rebuild({ rows }: ProjectionOrder): Promise<Measured> {
     const writing = turns.run(() => {
       // Several transactions per turn of the event loop, as in a busy program.
       for (let i = 0; i < 100; i++) {
-        const id = ids[written++ % TIMES]!;
+        const id = ids[written++ % ids.length]!;
         store.transact((tx) => void tx.tasks.update(id, { priority: written % 997 }));
       }
     });
@@ -115,8 +127,10 @@ async function rebuild({ rows }: ProjectionOrder): Promise<Measured> {
     return { ns, ms };
   };
   const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-  await during(pause(500));
-  const alone = await during(pause(2000));
+  // A rebuild of few rows is short, and needs no longer baseline.
+  const baselineMs = Math.min(2000, job.rows / 10);
+  await during(pause(baselineMs / 2));
+  const alone = await during(pause(baselineMs));
   const beside = await during(store.rebuild(copies(2)));
   store.check();
   return { figures: { alone: alone.ns, beside: beside.ns, ms: beside.ms } };

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 
-import { Figures } from '../harness/figures.js';
+import { print } from '../harness/figures.js';
 import { build, run } from '../harness/launch.js';
 import { FOLDS, report } from './report.js';
 
@@ -23,5 +23,5 @@ if (values.help) {
     return [...FOLDS.map((fold) => ({ ...base, part: 'folds', fold })), { ...base, part: 'rebuild', fold: 'none' }];
   });
   build();
-  console.log(report(new Figures([run('projections', jobs, smoke)])));
+  print(run('projections', jobs, smoke), report);
 }

@@ -3,7 +3,7 @@ import { CallTimer, figuresOf } from '../harness/pauses.js';
 import { randomFrom } from '../peers/random.js';
 import { PRIORITIES } from '../peers/rows.js';
 import { idOf, rowOf } from './rows.js';
-import { fingerprint, insertAll, insertOnly, tasksStore, watched, type TaskStore } from './tasks.js';
+import { fingerprint, insertAll, readIndexes, tasksStore, watched, type TaskStore } from './tasks.js';
 
 /** Times loading rows in one or many transactions, with subscribers, and checks the result. */
 export async function load({ rows, size }: { readonly rows: number; readonly size: number }): Promise<Measured> {
@@ -11,7 +11,7 @@ export async function load({ rows, size }: { readonly rows: number; readonly siz
   const verify = watched(store);
   const timer = new CallTimer();
   let took = 0;
-  if (size === rows) timer.call(() => (took = insertOnly(store, 0, rows)));
+  if (size === rows) timer.call(() => (took = insertAll(store, 0, rows)));
   else took = insertInGroups(store, rows, size, timer);
   const peak = peakResident();
   const times = figuresOf('transact', await timer.take());
@@ -37,7 +37,9 @@ function insertInGroups(store: TaskStore, rows: number, size: number, timer: Cal
     );
     took += watch.stop();
   }
-  return took;
+  watch.start();
+  readIndexes(store);
+  return took + watch.stop();
 }
 
 /** Times a transaction that changes every row and throws, and then the same one without the error. */
@@ -73,9 +75,12 @@ export function abort({ rows }: { readonly rows: number }): Measured {
   store.check();
   return {
     figures: {
-      ...{ 'abort.body': failed.body, 'abort.undo': failed.end },
-      ...{ 'commit.body': committed.body, 'commit.end': committed.end },
-      ...{ check: checking.stop(), peak: peakResident() },
+      'abort.body': failed.body,
+      'abort.undo': failed.end,
+      'commit.body': committed.body,
+      'commit.end': committed.end,
+      check: checking.stop(),
+      peak: peakResident(),
     },
   };
 }

@@ -1,7 +1,8 @@
 import { parseArgs } from 'node:util';
 
-import { Figures } from '../harness/figures.js';
-import { build, run, type Order } from '../harness/launch.js';
+import { print } from '../harness/figures.js';
+import { build, run, type Job } from '../harness/launch.js';
+import { heapFor, memoryJobs } from './jobs.js';
 import { report } from './report.js';
 
 const USAGE = `npm run bench:scale -- [options]
@@ -12,8 +13,6 @@ const USAGE = `npm run bench:scale -- [options]
   --only a,b           some of operations, load, abort, memory
   --smoke              small sizes: only checks that everything runs`;
 
-type Job = Order & { readonly rounds: number };
-
 interface Options {
   readonly sizes: readonly number[];
   readonly rounds: number;
@@ -23,11 +22,6 @@ interface Options {
 }
 
 const PARTS = ['operations', 'load', 'abort', 'memory'];
-
-/** The heap limit of a process in MiB, for the rows, their changes and the undo log. */
-function heapFor(rows: number): number {
-  return Math.max(2048, Math.ceil(rows / 1_000_000) * 550);
-}
 
 function jobs({ sizes, rounds, load, changes, only }: Options): readonly Job[] {
   const roundsFor = (rows: number) => (rows >= 3_000_000 ? 1 : rounds);
@@ -41,21 +35,14 @@ function jobs({ sizes, rounds, load, changes, only }: Options): readonly Job[] {
   return PARTS.filter((part) => only.includes(part)).flatMap((part) => parts[part]!());
 }
 
-function memoryJobs(rows: number): readonly Job[] {
-  const same = { rows, heap: heapFor(8 * rows), rounds: 1 };
-  const none = { batches: 0 };
-  return [
-    { part: 'plainRows', ...same },
-    ...[0, 1, 2, 3, 4].map((indexes) => ({ part: 'rowMemory', ...same, indexes, keep: none })),
-    { part: 'rowMemory', ...same, indexes: 3, keep: 'all' },
-    ...[1, 100].flatMap((size) => [false, true].map((indexed) => ({ part: 'versionMemory', ...same, size, indexed }))),
-  ];
-}
-
 const text = { type: 'string' } as const;
 const { values } = parseArgs({
   options: {
-    ...{ rows: text, rounds: text, load: text, changes: text, only: text },
+    rows: text,
+    rounds: text,
+    load: text,
+    changes: text,
+    only: text,
     smoke: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
@@ -73,5 +60,5 @@ if (values.help) {
     only: values.only?.split(',') ?? PARTS,
   };
   build();
-  console.log(report(new Figures([run('scale', jobs(options), smoke)])));
+  print(run('scale', jobs(options), smoke), report);
 }

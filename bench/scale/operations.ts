@@ -3,7 +3,7 @@ import { CallTimer, figuresOf } from '../harness/pauses.js';
 import { randomFrom } from '../peers/random.js';
 import { PRIORITIES, STATUSES, type Row } from '../peers/rows.js';
 import { idOf, rowOf } from './rows.js';
-import { insertAll, tasksStore, watched, type TaskStore } from './tasks.js';
+import { insertAll, readIndexes, tasksStore, watched, type TaskStore } from './tasks.js';
 
 interface Plan {
   readonly rows: number;
@@ -23,7 +23,7 @@ const stores: TaskStore[] = [];
 /** Measures the time of each operation, and the longest transactions. */
 export async function operations({ rows }: { readonly rows: number }): Promise<Measured> {
   const timer = new CallTimer();
-  const warm = { ...planFor(Math.min(rows, 10_000)), repeats: 4, updates: 10_000 };
+  const warm = { ...planFor(Math.min(rows, 10_000)), repeats: rows < 10_000 ? 1 : 4, updates: Math.min(rows, 10_000) };
   for (let i = 0; i < 2; i++) await operate(warm, timer);
   const figures = await operate(planFor(rows), timer);
   timer.stop();
@@ -35,7 +35,9 @@ function planFor(rows: number): Plan {
   const count = Math.min(20_000, Math.floor(rows / 20));
   const repeats = rows >= 10_000 ? Math.ceil(20_000 / count) : 2;
   return {
-    ...{ rows, writes: count, repeats },
+    rows,
+    writes: count,
+    repeats,
     lookups: full ? 200_000 : 5000,
     ranges: full ? 10_000 : 100,
     updates: full ? 100_000 : 1000,
@@ -88,11 +90,11 @@ async function writes(store: TaskStore, plan: Plan, timer: CallTimer): Promise<R
     const [single, many] = [next, next + count].map((from) => Array.from({ length: count }, (_, i) => rowOf(from + i)));
     const gone = Array.from({ length: count }, (_, i) => idOf(2 * repeat * count + i));
     collect();
-    sums.insert += timePer(count, () => {
+    sums.insert += timeWrites(store, count, () => {
       for (const row of single!) store.transact((tx) => tx.tasks.insert(row));
     });
-    sums.insert100 += timePer(count, () => insertHundreds(store, many!, timer));
-    sums.delete += timePer(count, () => {
+    sums.insert100 += timeWrites(store, count, () => insertHundreds(store, many!, timer));
+    sums.delete += timeWrites(store, count, () => {
       for (const id of gone) store.transact((tx) => tx.tasks.delete(id));
     });
     // Deletes as many rows as were inserted, so that the size of the table stays the same.
@@ -109,13 +111,22 @@ async function writes(store: TaskStore, plan: Plan, timer: CallTimer): Promise<R
     store.transact((tx) => tx.tasks.update(id, changed));
   };
   for (const id of someIds()) update(id); // fills the log up to its retention limit
+  readIndexes(store);
   const [plain, timed] = [someIds(), someIds()];
   collect();
-  figures['update'] = timePer(updates, () => plain.forEach(update));
+  figures['update'] = timeWrites(store, updates, () => plain.forEach(update));
   collect();
   await timer.take(); // discards earlier garbage collection pauses
   for (const id of timed) timer.call(() => update(id));
   return { ...figures, ...figuresOf('update', await timer.take()) };
+}
+
+/** Nanoseconds per write, up to the first answer from each index. */
+function timeWrites(store: TaskStore, count: number, write: () => void): number {
+  return timePer(count, () => {
+    write();
+    readIndexes(store);
+  });
 }
 
 function insertHundreds(store: TaskStore, rows: readonly Row[], timer: CallTimer): void {

@@ -4,7 +4,7 @@ import { count, digits, size, table } from '../harness/markdown.js';
 import { ADDED } from './tasks.js';
 
 /** The operations and their names in the report. */
-export const OPERATIONS = {
+const OPERATIONS = {
   bulk: 'insert, all in 1 transaction, per row',
   insert100: 'insert, 100 per transaction, per row',
   insert: 'insert, 1 per transaction',
@@ -16,38 +16,21 @@ export const OPERATIONS = {
   scan: 'full scan, per row',
 } as const;
 
-/** The goal for the resident memory with ten million rows. */
-const MEMORY_GOAL = 8 * 2 ** 30;
-
-/** Returns the tables of this benchmark as Markdown. */
+/** Returns the tables of the measured parts as Markdown. */
 export function report(figures: Figures): string {
-  return join(figures, [operations, pauses, loads, aborts, memory]);
-}
-
-/** Returns the tables that the documentation shows. */
-export function summary(figures: Figures): string {
-  return join(figures, [operations, pauses, memory]);
-}
-
-function join(figures: Figures, tables: readonly ((figures: Figures) => string)[]): string {
-  const parts = tables.map((one) => one(figures)).filter((text) => text !== '');
-  return [...parts, `Measured on ${figures.about}.`].join('\n\n');
+  const tables = [operations, pauses, loads, aborts, memory].map((one) => one(figures));
+  return tables.filter((text) => text !== '').join('\n\n');
 }
 
 function operations(figures: Figures): string {
   const orders = figures.orders('operations');
   if (orders.length === 0) return '';
-  const [first, last] = [orders[0]!, orders.at(-1)!];
-  const rows = Object.entries(OPERATIONS).map(([name, title]) => {
-    const growth = figures.median(last, name)! / figures.median(first, name)!;
-    return [title, ...orders.map((order) => digits(figures.median(order, name))), `${digits(growth)}×`];
-  });
-  const rounds = orders.map((order) => figures.rounds(order)).join(', ');
+  const rows = Object.entries(OPERATIONS).map(([name, title]) => [
+    title,
+    ...orders.map((order) => digits(figures.median(order, name))),
+  ]);
   const heads = orders.map((order) => `${count(order.rows)} rows`);
-  return [
-    `**Time per operation**, in ns; medians of ${rounds} rounds. Growth compares the largest table with the smallest.`,
-    table(['operation', ...heads, 'growth'], rows),
-  ].join('\n\n');
+  return ['**Time per operation**, in ns:', table(['operation', ...heads], rows)].join('\n\n');
 }
 
 function pauses(figures: Figures): string {
@@ -72,14 +55,13 @@ function loads(figures: Figures): string {
   const orders = figures.orders('load');
   if (orders.length === 0) return '';
   const rows = orders.map((order) => {
-    const peak = figures.max(order, 'peak');
     const each =
       order['size'] === order.rows ? 'in 1 transaction' : `${count(order['size'] as number)} per transaction`;
     return [
       `${count(order.rows)} rows, ${each}`,
       `${digits(figures.median(order, 'seconds'))} s`,
       digits(figures.median(order, 'ns')),
-      `${size(peak)}${order.rows === 10_000_000 && peak > MEMORY_GOAL ? ' (too much)' : ''}`,
+      size(figures.max(order, 'peak')),
       digits(figures.median(order, 'bytes')),
       digits(figures.max(order, 'transact.max')),
       digits(figures.max(order, 'transact.maxCollector')),

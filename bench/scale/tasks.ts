@@ -2,6 +2,7 @@ import * as t from 'io-ts';
 import { createStore, table, type ByteCodec, type HistoryOptions, type Store, type ViewOf } from 'memoir';
 
 import { Stopwatch } from '../harness/measure.js';
+import type { Mode } from '../harness/mode.js';
 import { STATUSES } from '../peers/rows.js';
 import { rowOf } from './rows.js';
 
@@ -32,11 +33,12 @@ export type Keep = 'all' | { readonly batches: number };
 
 /** Options that differ from the usual measurement. */
 interface TaskStoreOptions {
+  readonly mode?: Mode;
   readonly codec?: ByteCodec;
   readonly history?: HistoryOptions;
 }
 
-/** Creates a store in production mode with all indexes. */
+/** Creates a store with all indexes, by default in production mode. */
 export function tasksStore(keep: Keep = { batches: 100_000 }, options: TaskStoreOptions = {}): TaskStore {
   // Without a limit, as the benchmark measures the history that open views pin.
   return createStore({
@@ -75,19 +77,19 @@ export function watched(store: Pick<TaskStore, 'head' | 'changes' | 'live'>): ()
   };
 }
 
-const CHUNK = 10_000;
-
-/** Inserts rows in one transaction. Returns its duration in ms, without the time to create the rows. */
-export function insertAll(store: TaskStore, from: number, to: number): number {
-  const took = insertOnly(store, from, to);
-  // The store sorts the entries of an index when it is first read. Later measurements must not include that.
-  const secondary = ADDED.filter((name) => name in store.stats().tables.tasks.indexes) as (keyof typeof INDEXES)[];
-  store.read(({ tasks }) => [tasks.first(), ...secondary.map((name) => tasks.first(name))]);
-  return took;
+/**
+ * Reads the first row of each index. A store sorts new index entries only when they are read or when it is idle, so
+ * every timed write ends with this.
+ */
+export function readIndexes(store: Pick<TaskStore, 'read'>, names: readonly string[] = Object.keys(INDEXES)): void {
+  store.read(({ tasks }) => [tasks.first(), ...names.map((name) => tasks.first(name as keyof typeof INDEXES))]);
 }
 
-/** As `insertAll`, but leaves the entries of the indexes unsorted. */
-export function insertOnly(store: TaskStore, from: number, to: number): number {
+const CHUNK = 10_000;
+
+/** Inserts rows in one transaction, and reads each index. Returns the time in ms, without that to create the rows. */
+export function insertAll(store: TaskStore, from: number, to: number): number {
+  const indexes = ADDED.filter((name) => name in store.stats().tables.tasks.indexes);
   const whole = new Stopwatch().start();
   const watch = new Stopwatch();
   let making = 0;
@@ -99,6 +101,7 @@ export function insertOnly(store: TaskStore, from: number, to: number): number {
       for (const row of rows) tx.tasks.insert(row);
     }
   });
+  readIndexes(store, indexes);
   return whole.stop() - making;
 }
 

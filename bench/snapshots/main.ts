@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 
-import { Figures } from '../harness/figures.js';
+import { print } from '../harness/figures.js';
 import { build, run } from '../harness/launch.js';
 import { report } from './report.js';
 
@@ -27,5 +27,5 @@ if (values.help) {
     ];
   });
   build();
-  console.log(report(new Figures([run('snapshots', jobs, smoke)])));
+  print(run('snapshots', jobs, smoke), report);
 }

@@ -32,8 +32,5 @@ export function report(figures: Figures): string {
     ['speedup of both over inserting one by one', ...times],
   ];
   const head = ['', ...orders.map(({ rows: size, codec }) => `${count(size)} rows, ${String(codec)}`)];
-  return [
-    table(head, rows),
-    `Medians of the rounds. Slices exclude garbage collection and waits for a processor. Measured on ${figures.about}.`,
-  ].join('\n\n');
+  return `${table(head, rows)}\n\nSlices exclude garbage collection and waits for a processor.`;
 }

@@ -15,18 +15,21 @@ import { Task } from '../scale/tasks.js';
 
 interface ReopenOrder extends Order {
   readonly part: 'fill' | 'open';
-  readonly peer: 'memoir' | 'better-sqlite3';
+  readonly peer: 'memoir' | 'memoir-default' | 'better-sqlite3';
 }
 
 /** Rows per transaction while a store is filled. */
 const GROUP = 10_000;
 
 const order = JSON.parse(process.argv[2]!) as ReopenOrder;
-const dir = filled(process.env[FOLDER]!, order.peer, 0);
+const isMemoir = order.peer !== 'better-sqlite3';
+const mode = order.peer === 'memoir' ? 'production' : 'development';
+// Both modes open the same folder.
+const dir = filled(process.env[FOLDER]!, isMemoir ? 'memoir' : order.peer, 0);
 
 const openMemoir = () => {
   const tasks = table(Task, { primaryKey: 'id', indexes: { byStatus: ['status'], byPriority: ['priority'] } });
-  return openStore({ tables: { tasks }, mode: 'production', log: fileLog({ dir }) });
+  return openStore({ tables: { tasks }, mode, log: fileLog({ dir }) });
 };
 
 function openSqlite(): Database {
@@ -76,10 +79,13 @@ async function readMemoir(): Promise<Measured> {
   const begin = performance.now();
   const store = await openMemoir();
   const view = store.now();
-  const found = view.tasks.first('byStatus') && view.tasks.first('byPriority');
+  const found = view.tasks.first() && view.tasks.first('byStatus') && view.tasks.first('byPriority');
   const ms = performance.now() - begin;
   if (found === undefined) throw new Error('an index is empty');
-  return { figures: { ms, ...contentOf(view.tasks.scan()) } };
+  const content = contentOf(view.tasks.scan());
+  // Or the next process would find a folder that was not closed.
+  await store.close();
+  return { figures: { ms, ...content } };
 }
 
 /** Reads all rows into a `Map`, with the same values as in memoir. */
@@ -106,10 +112,10 @@ function contentOf(rows: Iterable<Row>): { readonly count: number; readonly sum:
 
 async function fill(): Promise<Measured> {
   mkdirSync(dir);
-  await (order.peer === 'memoir' ? fillMemoir() : fillSqlite());
+  await (isMemoir ? fillMemoir() : fillSqlite());
   return { figures: {} };
 }
 
-const measured = await (order.part === 'fill' ? fill() : order.peer === 'memoir' ? readMemoir() : readSqlite());
+const measured = await (order.part === 'fill' ? fill() : isMemoir ? readMemoir() : readSqlite());
 console.log(JSON.stringify(measured));
 process.exit(0);

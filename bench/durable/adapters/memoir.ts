@@ -1,24 +1,30 @@
 import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 
-import { tasksTable, watched, type TaskStore } from '../../scale/tasks.js';
+import type { Mode } from '../../harness/mode.js';
+import { readIndexes, tasksTable, watched, type TaskStore } from '../../scale/tasks.js';
 import type { Row } from '../../peers/rows.js';
 import type { Fsync, Peer, PeerKind } from '../peer.js';
 
 /** memoir with a strict codec, two unique keys, history, a subscriber of `changes` and a live query. */
-export const memoir: PeerKind = {
-  name: 'memoir',
-  async open(dir, fsync) {
-    const store = await openStore(optionsOf(dir, fsync));
-    return new MemoirPeer(store, async (row) => {
-      await store.transact((tx) => {
-        tx.tasks.insert(row);
-      });
-    });
-  },
-};
+export const memoir = inMode('memoir', 'production');
+export const memoirDefault = inMode('memoir-default', 'development');
 
-/** The same, with transactions that return when they are synced. */
+function inMode(name: string, mode: Mode): PeerKind {
+  return {
+    name,
+    async open(dir, fsync) {
+      const store = await openStore({ ...optionsOf(dir, fsync), mode });
+      return new MemoirPeer(store, async (row) => {
+        await store.transact((tx) => {
+          tx.tasks.insert(row);
+        });
+      });
+    },
+  };
+}
+
+/** In production mode, with transactions that return when they are synced. */
 export const memoirSync: PeerKind = {
   name: 'memoir-sync',
   async open(dir, fsync) {
@@ -57,6 +63,10 @@ class MemoirPeer implements Peer {
   ) {
     this.#store = store;
     this.#check = watched(store);
+  }
+
+  finish(): void {
+    readIndexes(this.#store);
   }
 
   scan(each: (row: Row) => void): void {

@@ -23,6 +23,7 @@ export const betterSqlite3: PeerKind = {
   name: 'better-sqlite3',
   package: 'better-sqlite3',
   offHeap: true,
+  rangesMax: 300,
   async open() {
     const { default: Class } = (await importPeer('better-sqlite3')) as Sqlite;
     return () => new SqliteTable(new Class(':memory:'));

@@ -5,11 +5,15 @@ import * as t from 'io-ts';
 import type * as MemoirModule from 'memoir';
 import type { ByteCodec, VerifiedSnapshot } from 'memoir';
 
+import type { Mode } from '../../harness/mode.js';
 import { mix, type Held, type Peer, type PeerKind, type Reader, type Seen, type Update } from '../peer.js';
 import { STATUSES, type Row } from '../rows.js';
 
-/** The functions of a build, and its codec for Avro. */
-type Memoir = Pick<typeof MemoirModule, 'createStore' | 'table' | 'readSnapshot'> & { readonly avro: ByteCodec };
+/** The functions of a build, its codec for Avro, and the mode of its stores. */
+type Memoir = Pick<typeof MemoirModule, 'createStore' | 'table' | 'readSnapshot'> & {
+  readonly avro: ByteCodec;
+  readonly mode: Mode;
+};
 
 const Task = t.strict({
   id: t.string,
@@ -21,13 +25,15 @@ const Task = t.strict({
   tags: t.readonlyArray(t.string),
 });
 
-function makeStore({ createStore, table, avro }: Memoir, snapshot?: VerifiedSnapshot) {
+function makeStore({ createStore, table, avro, mode }: Memoir, snapshot?: VerifiedSnapshot) {
   const tasks = table(Task, {
     primaryKey: 'id',
     indexes: { byName: { on: ['namespace', 'name'], unique: true }, byStatus: ['status'], byPriority: ['priority'] },
   });
   return createStore({
-    ...{ tables: { tasks }, codec: avro, mode: 'production' },
+    tables: { tasks },
+    codec: avro,
+    mode,
     ...(snapshot !== undefined && { snapshot }),
   });
 }
@@ -42,7 +48,6 @@ const SETUP = [
   'the default `keep`: 100,000 batches',
   'one subscriber of changes',
   'one live query',
-  'production mode',
 ].join(', ');
 
 /**
@@ -52,15 +57,15 @@ const SETUP = [
  * @param name the name of its results
  * @param entry the path of a build, so that two builds can be compared
  */
-export function memoir(name: string, entry: string): PeerKind {
+export function memoir(name: string, entry: string, mode: Mode): PeerKind {
   return {
     name,
     format: 'own',
-    setup: SETUP,
+    setup: `${SETUP}, ${mode} mode`,
     async open() {
       const index = (await import(pathToFileURL(entry).href)) as typeof MemoirModule;
       const { avro } = (await import(pathToFileURL(join(dirname(entry), 'avro.js')).href)) as { avro: ByteCodec };
-      const module = { ...index, avro };
+      const module = { ...index, avro, mode };
       return () => new MemoirPeer(module, makeStore(module));
     },
   };
@@ -105,6 +110,15 @@ class MemoirPeer implements Peer {
     this.#store.transact((tx) => {
       for (const id of ids) tx.tasks.delete(id);
     });
+  }
+
+  finish(): void {
+    this.#store.read(({ tasks }) => [
+      tasks.first(),
+      tasks.first('byName'),
+      tasks.first('byStatus'),
+      tasks.first('byPriority'),
+    ]);
   }
 
   read<A>(body: (reader: Reader) => A): A {

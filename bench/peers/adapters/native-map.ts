@@ -2,7 +2,7 @@ import { mix, type Peer, type PeerKind, type Reader, type Seen, type Update } fr
 import { PRIORITIES, type Row } from '../rows.js';
 
 /**
- * The baseline: `Map`s and `Set`s that are mutated, and an array that is sorted when a scan needs it. It has no
+ * The baseline: `Map`s and `Set`s that are mutated, and an array that is sorted again after writes. It has no
  * transactions, views or checks. Rows of the same priority, status or namespace are in insertion order.
  */
 export const nativeMap: PeerKind = {
@@ -20,7 +20,6 @@ class NativeMaps implements Peer, Reader {
 
   load(rows: readonly Row[]): void {
     this.insert(rows);
-    this.#sorted = this.#sort();
   }
 
   insert(rows: readonly Row[]): void {
@@ -47,6 +46,10 @@ class NativeMaps implements Peer, Reader {
       this.#byPriority[row.priority]!.delete(row);
     }
     this.#sorted = undefined;
+  }
+
+  finish(): void {
+    this.#sorted ??= this.#sort();
   }
 
   read<A>(body: (reader: Reader) => A): A {

@@ -18,16 +18,14 @@ import (
 var statuses = []string{"pending", "running", "blocked", "success", "failed", "aborted"}
 
 var workloads = []string{
-	"W1", "W1read", "W5hit", "W5miss", "W6", "W7", "W8", "W9", "W9s", "W2", "W3", "W4a", "W4b",
+	"W1", "W5hit", "W5miss", "W6", "W7", "W8", "W9", "W9s", "W2", "W3", "W4a", "W4b",
 	"W11ref", "W11", "W11read", "W10a", "W10b", "W12", "W12restore", "W12json", "W12jsonRestore",
 }
 
 const (
-	lookups          = 200000
-	ranges           = 10000
-	firstRanges      = 300
-	held             = 1000
-	updatesWhileHeld = 10000
+	ranges      = 10000
+	firstRanges = 300
+	held        = 1000
 )
 
 func randomFrom(state uint32) func() uint32 {
@@ -146,14 +144,17 @@ func (r *Run) load() {
 	begin := r.begin("W1")
 	r.insert(r.base)
 	r.record("W1", len(r.base), begin)
-	r.measured.Checks["W1read"] = r.sumByEveryIndex()
-	r.record("W1read", len(r.base), begin)
+	r.measured.Checks["W1"] = r.sumByEveryIndex()
 	if r.wants("W1") {
 		r.measured.Bytes["row"] = (r.heap() - before) / float64(len(r.base))
 	}
 }
 
 func (r *Run) lookUp() {
+	lookups := 20 * len(r.base)
+	if lookups > 200000 {
+		lookups = 200000
+	}
 	hits, misses, names := make([]string, lookups), make([]string, lookups), make([][2]string, lookups)
 	for i := range hits {
 		hits[i] = r.someRow().ID
@@ -321,6 +322,10 @@ func (r *Run) insertAndUpdate() {
 }
 
 func (r *Run) hold() {
+	updatesWhileHeld := 10 * held
+	if len(r.base) < 10000 {
+		updatesWhileHeld = held
+	}
 	before, during := r.someUpdates(updatesWhileHeld), r.someUpdates(updatesWhileHeld)
 	if r.wants("W11ref") {
 		r.time("W11ref", updatesWhileHeld, func() {
@@ -340,7 +345,7 @@ func (r *Run) hold() {
 		}
 	})
 	if r.wants("W11") {
-		r.measured.Bytes["update"] = (r.heap() - bytes) / updatesWhileHeld
+		r.measured.Bytes["update"] = (r.heap() - bytes) / float64(updatesWhileHeld)
 	}
 	r.timeReads("W11read", held*20, func() (sum int64) {
 		for i, state := range states {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { isFastEnough, meets, median, ratioOf } from '../../../../bench/peers/statistics.js';
+import { median, ratioOf } from '../../../../bench/peers/statistics.js';
 
 describe('median', () => {
   it('returns the middle value, or the mean of the two middle values', () => {
@@ -45,19 +45,5 @@ describe('ratioOf', () => {
       if (low <= 2 && 2 <= high) covered++;
     }
     expect(Math.abs(covered / cases - expected)).toBeLessThan(0.012);
-  });
-});
-
-describe('meets', () => {
-  it('accepts a ratio if its interval starts at 90% of the target or above', () => {
-    expect(meets({ ratio: 2, low: 1.8, high: 2.2 }, 2)).toBe(true);
-    expect(meets({ ratio: 2, low: 1.79, high: 2.2 }, 2)).toBe(false);
-  });
-});
-
-describe('isFastEnough', () => {
-  it('accepts a time if its interval ends at 110% of the goal or below', () => {
-    expect(isFastEnough({ ratio: 10, low: 9, high: 11 }, 10)).toBe(true);
-    expect(isFastEnough({ ratio: 10, low: 9, high: 11.1 }, 10)).toBe(false);
   });
 });

@@ -1,0 +1,32 @@
+import type { Job } from '../harness/launch.js';
+
+/** The jobs for stores in memory. @param total retained row versions @param times measurements per read */
+export function memoryJobs(total: number, times: number): readonly Job[] {
+  const [cold, hot] = [Math.ceil(total / 10), Math.ceil(total / 1000)];
+  const base = { rounds: 1, heap: Math.max(2048, Math.ceil(total / 250)), times };
+  return [
+    { ...base, part: 'head', rows: cold, versions: 10 },
+    { ...base, part: 'views', rows: cold, versions: 2 },
+    { ...base, part: 'views', rows: cold, versions: 10 },
+    { ...base, part: 'views', rows: hot, versions: 1000 },
+    { ...base, part: 'opening', rows: Math.ceil(total / 1000), versions: 10 },
+    { ...base, part: 'opening', rows: Math.ceil(total / 100), versions: 10 },
+    { ...base, part: 'opening', rows: cold, versions: 10 },
+    { ...base, part: 'below', rows: cold, versions: 10 },
+    { ...base, part: 'closing', rows: cold, versions: 10 },
+    { ...base, part: 'compacting', rows: cold, versions: 10 },
+  ];
+}
+
+/** The jobs for logs in files of these lengths. */
+export function storedJobs(lengths: readonly number[], times: number, hasSqlite: boolean): readonly Job[] {
+  const base = { heap: 4096, times, hasSqlite };
+  const each = (part: string, rounds: number): Job[] => lengths.map((rows) => ({ ...base, part, rows, rounds }));
+  return [
+    ...each('storedWrite', 1),
+    ...each('storedOpening', times),
+    ...each('storedReads', 1),
+    ...each('storedCommands', Math.ceil(times / 3)),
+    { ...base, part: 'storedCommits', rows: Math.min(50_000, ...lengths), rounds: 1 },
+  ];
+}

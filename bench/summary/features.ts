@@ -1,0 +1,105 @@
+import { report as schemasReport } from '../codecs/report.js';
+import { prepareGo } from '../fsm/prepare.js';
+import { count, digits, shownRounds, table } from '../harness/markdown.js';
+import { MODE_TITLES, MODES } from '../harness/mode.js';
+import { casesOf } from '../live/cases.js';
+import { titleOf } from '../live/report.js';
+import { FOLDS, report as projectionsReport } from '../projections/report.js';
+import { inTurn, type Group } from './group.js';
+
+const heap = 2048;
+const MODE_HEADS = MODES.map((mode) => MODE_TITLES[mode]);
+
+export const schemas: Group = {
+  rounds: 1,
+  measure: ({ few, times }, round) => inTurn('codecs', [{ part: 'schemas', rows: few, times, heap }], round),
+  report: schemasReport,
+};
+
+export const live: Group = {
+  rounds: 3,
+  measure({ smoke }, round) {
+    const { alone, others, affected } = casesOf(smoke);
+    const orders = [alone, others, affected].flatMap((order) => MODES.map((mode) => ({ ...order, mode })));
+    return inTurn('live', orders, round);
+  },
+  report(figures) {
+    const orders = figures.orders('write').filter(({ mode }) => mode === 'production');
+    const rows = orders.map((order) => [
+      titleOf(order) || 'no live query',
+      ...MODES.map((mode) => digits(figures.median({ ...order, mode }, 'ns')! / 1000)),
+    ]);
+    return [
+      `**A write of one row**, in µs; ${count(orders[0]!.rows)} rows, ${shownRounds(figures.rounds(orders[0]!))}:`,
+      table(['with', ...MODE_HEADS], rows),
+    ].join('\n\n');
+  },
+};
+
+export const projections: Group = {
+  rounds: 1,
+  measure({ few: rows }, round) {
+    const folds = FOLDS.flatMap((fold) => MODES.map((mode) => ({ part: 'folds', rows, heap, fold, mode })));
+    return inTurn('projections', [...folds, { part: 'rebuild', rows, heap, fold: 'none' }], round);
+  },
+  report: projectionsReport,
+};
+
+const SNAPSHOTS = [
+  { codec: 'avro', mode: 'production' },
+  { codec: 'avro', mode: 'development' },
+  { codec: 'json', mode: 'production' },
+] as const;
+
+export const snapshots: Group = {
+  rounds: 3,
+  measure({ usual: rows }, round) {
+    const orders = SNAPSHOTS.map((options) => ({ part: 'snapshot', rows, heap, ...options }));
+    return inTurn('snapshots', orders, round);
+  },
+  report(figures) {
+    const orders = SNAPSHOTS.map((options) => figures.find('snapshot', options)!);
+    const row = (title: string, ...names: string[]) => [
+      title,
+      ...orders.map((order) => digits(names.reduce((sum, name) => sum + figures.median(order, name)!, 0))),
+    ];
+    const rows = [
+      row('write, ms', 'encode'),
+      row('bytes per row', 'bytes'),
+      row('time slice at p99, ms', 'p99'),
+      row('longest time slice, ms', 'longest'),
+      row('read, verify and load, ms', 'verify', 'load'),
+    ];
+    const heads = SNAPSHOTS.map(({ codec, mode }) => `${codec === 'avro' ? 'Avro' : 'JSON'}, ${MODE_TITLES[mode]}`);
+    return [
+      `**A snapshot of ${count(orders[0]!.rows)} rows**; ${shownRounds(figures.rounds(orders[0]!))}:`,
+      table(['', ...heads], rows),
+    ].join('\n\n');
+  },
+};
+
+const MACHINES = ['memoir', 'memoir, default mode', 'go-memdb'];
+
+export const fsm: Group = {
+  rounds: 3,
+  prepare: () => ({ go: prepareGo()['go']! }),
+  measure({ usual }, round) {
+    const orders = MACHINES.map((peer) => ({ part: 'apply', rows: usual / 2, heap, peer, group: 1 }));
+    const samples = inTurn('fsm', orders, round);
+    const sums = samples.map(({ figures }) => figures['check.sum']);
+    if (new Set(sums).size > 1) throw new Error(`the machines have different states: ${sums.join(', ')}`);
+    return samples;
+  },
+  report(figures) {
+    const orders = MACHINES.map((peer) => figures.find('apply', { peer })!);
+    const rates = (name: string) => orders.map((order) => digits(1e9 / figures.median(order, name)!));
+    const rows = [
+      ['create a row', ...rates('create')],
+      ['read, check and change a row', ...rates('move')],
+    ];
+    return [
+      `**Entries per second**, one by one; ${count(orders[0]!.rows)} rows, ${shownRounds(figures.rounds(orders[0]!))}:`,
+      table(['command', ...MODE_HEADS, 'go-memdb'], rows),
+    ].join('\n\n');
+  },
+};

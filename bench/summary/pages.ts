@@ -1,0 +1,54 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { Figures, shownOrigin } from '../harness/figures.js';
+import { ROOT } from '../harness/launch.js';
+import { GROUPS } from './groups.js';
+import { headline } from './headline.js';
+import type { Summary } from './published.js';
+
+/** The pages with generated sections. */
+export const PAGES = ['README.md', 'docs/performance.md', 'docs/history-performance.md'];
+
+/** A generated section. Its name is that of a group, `headline`, `machine` or `origin`. */
+export const SECTION = /<!-- (\w+):begin -->[^]*?<!-- \1:end -->/g;
+
+const NOT_MEASURED = 'Not measured yet: `npm run bench -- --publish` writes this part.';
+
+/** The Markdown of the sections that a run has measured, by name. */
+export function sectionsOf(summary: Summary): Readonly<Record<string, string>> {
+  const figures = Object.fromEntries(Object.entries(summary.groups).map(([name, own]) => [name, new Figures(own)]));
+  const { memdb, commits, opening } = figures;
+  return {
+    ...Object.fromEntries(Object.entries(figures).map(([name, own]) => [name, GROUPS[name]!.report(own)])),
+    ...(memdb && commits && opening && { headline: headline(memdb, commits, opening) }),
+    machine: `Measured at ${shownOrigin(summary)}.`,
+    origin: originOf(summary),
+  };
+}
+
+function originOf(summary: Summary): string {
+  const { node: _node, v8: _v8, memoir: _memoir, go, ...stores } = summary.versions;
+  const versions = Object.entries(stores).map(([name, version]) => `${name} ${version}`);
+  if (go !== undefined) versions.unshift(`Go ${/\d[\d.]+/.exec(go)?.[0] ?? go}`);
+  const steal = `Steal time: ${(100 * summary.steal).toFixed(1)} %.`;
+  return `Measured at ${[shownOrigin(summary), ...versions].join(', ')}. ${steal}`;
+}
+
+/** Returns a page with the given text in its generated sections. */
+export function withSections(page: string, sections: Readonly<Record<string, string>>): string {
+  return page.replaceAll(
+    SECTION,
+    (_, name: string) => `<!-- ${name}:begin -->\n\n${sections[name] ?? NOT_MEASURED}\n\n<!-- ${name}:end -->`,
+  );
+}
+
+export function rewritePages(summary: Summary | undefined): void {
+  const sections = summary === undefined ? {} : sectionsOf(summary);
+  for (const page of PAGES) {
+    const path = join(ROOT, page);
+    writeFileSync(path, withSections(readFileSync(path, 'utf8'), sections));
+  }
+  execFileSync('npx', ['oxfmt', ...PAGES], { cwd: ROOT, stdio: ['ignore', 2, 2] });
+}

@@ -1,0 +1,82 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { describe, expect, it } from 'vitest';
+
+import { GROUPS } from '../../../../bench/summary/groups.js';
+import { PAGES, SECTION, sectionsOf, withSections } from '../../../../bench/summary/pages.js';
+import { checkPublishable, merged, readPublished } from '../../../../bench/summary/published.js';
+import { root } from '../../../support/repository.js';
+
+const textOf = (page: string) => readFileSync(join(root, page), 'utf8');
+/** Without the padding that the formatter adds to tables. */
+const unpadded = (text: string) => text.replaceAll(/ +/g, ' ').replaceAll(/-{2,}/g, '-');
+
+const run = (groups = {}) => ({
+  made: '2026-01-02T03:04:05Z',
+  machine: { cpu: 'Z80', cores: 2, memory: 2 ** 30 },
+  versions: { node: '20.1.0', go: 'go version go1.19.8 linux/amd64', lmdb: '3.0.0' },
+  commit: '0123456789ab',
+  steal: 0.012,
+  groups,
+});
+const opened = (peer: string, round: number, ms: number) => ({
+  order: { part: 'open', rows: 1000, heap: 1, peer },
+  round,
+  figures: { ms },
+});
+
+describe('the figures in the documentation', () => {
+  const published = readPublished();
+
+  it.each(PAGES)('are those of the published run: %s', (page) => {
+    const expected = withSections(textOf(page), published === undefined ? {} : sectionsOf(published));
+    expect(unpadded(textOf(page)), 'Run npm run bench:pages').toBe(unpadded(expected));
+  });
+
+  it.each(PAGES)('have no negative or undefined value: %s', (page) => {
+    expect(textOf(page).match(/\| +(?:-\d|NaN|Infinity|undefined).*/g)).toBe(null);
+  });
+
+  it('show every group of the run', () => {
+    const shown = new Set(PAGES.flatMap((page) => [...textOf(page).matchAll(SECTION)].map(([, name]) => name)));
+    expect(shown).toEqual(new Set([...Object.keys(GROUPS), 'headline', 'machine', 'origin']));
+    expect(Object.keys(published?.groups ?? GROUPS).toSorted()).toEqual(Object.keys(GROUPS).toSorted());
+  });
+});
+
+describe('a page', () => {
+  const page = 'a\n<!-- opening:begin -->\nstale\n<!-- opening:end -->\nb\n<!-- origin:begin --><!-- origin:end -->';
+
+  it('gets medians, ratios and their origin between its markers', () => {
+    const opening = [1000, 3000, 2000].flatMap((ms, i) => [
+      opened('memoir', i, ms),
+      opened('memoir-default', i, 2 * ms),
+    ]);
+    const text = withSections(page, sectionsOf(run({ opening })));
+    expect(text).toMatch(/^a\n<!-- opening:begin -->\n\n.*1,000 rows.*3 rounds[^]*<!-- opening:end -->\nb\n/);
+    expect(text).toContain('|  | production | default mode |\n| --- | --: | --: |\n| seconds | 2 | 4 |');
+    expect(text).toContain('| relative to production | 1 | 2 |');
+    expect(text).toContain(
+      '0123456789ab, 2026-01-02, 2 × Z80, 1 GiB, Node 20.1.0, Go 1.19.8, lmdb 3.0.0. Steal time: 1.2 %',
+    );
+    expect(text).not.toContain('stale');
+  });
+
+  it('keeps no figures of a group that the run lacks', () => {
+    expect(withSections(page, sectionsOf(run()))).toMatch(/opening:begin -->\n\nNot measured/);
+  });
+});
+
+describe('publishing', () => {
+  it.each(['0123456789ab-dirty', 'unknown'])('refuses the commit %s', (commit) => {
+    expect(() => checkPublishable(commit, undefined)).toThrow('commit your changes');
+  });
+
+  it('replaces single groups only at the same commit', () => {
+    expect(() => checkPublishable('0123456789ab', run())).not.toThrow();
+    expect(() => checkPublishable('ba9876543210', run())).toThrow('without --only');
+    const opening = [opened('memoir', 1, 1)];
+    expect(merged(run({ opening: [], live: [] }), run({ opening })).groups).toEqual({ opening, live: [] });
+  });
+});
