@@ -25,7 +25,8 @@ const byVisits = groupBy({ name: 'byVisits', of: tables, by: 'visits', measures:
 const person = (name: string) => ({ id: `${name}-id`, email: `${name}@example.org`, visits: 0 });
 const rowOf = (name: string) => ({ table: 'people', key: `${name}-id` }) as const;
 /** Her key or her address. The three letters alone are also in random hexadecimal ids. */
-export const ADA = /ada-id|ada@/;
+/** Not `ada@` alone: a random id can end in these hexadecimal digits, and `@` is the length of the next one in Avro. */
+export const ADA = /ada-id|ada@example/;
 const EMAIL = { fields: { email: 'gone@example.org' } };
 
 type Adapt = (store: BlockStore) => void;
@@ -123,7 +124,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     await Promise.all([second.sync(), reader.waitFor(first.head)]);
     const third = await open(log, { writers });
     for (const text of [await log.content(), ...[first, second, third, reader].map(memoryOf)]) {
-      expect(text).not.toContain('ada@');
+      expect(text).not.toContain('ada@example');
       expect(text).toContain('grace@');
     }
     expect([second.stateHash(), third.stateHash()]).toEqual([first.stateHash(), first.stateHash()]);
@@ -150,10 +151,10 @@ export function sharedErasure(create: () => ErasableLog): void {
     for (const store of [...stores, await join()]) {
       await store.sync();
       store.check();
-      expect(memoryOf(store)).not.toMatch(/(ada|grace|edsger)@/);
+      expect(memoryOf(store)).not.toMatch(/(ada|grace|edsger)@example/);
       expect([store.now().people.get('alan-id')!.visits, store.stateHash()]).toEqual([visits, stores[0]!.stateHash()]);
     }
-    expect(await log.content()).not.toMatch(/(ada|grace|edsger)@/);
+    expect(await log.content()).not.toMatch(/(ada|grace|edsger)@example/);
     expect(errors).toEqual([]);
   });
 
@@ -204,7 +205,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     await first.erase(rowOf('ada'), EMAIL);
     held.release();
     await expect(saving).rejects.toMatchObject({ code: 'Conflict' });
-    expect(await log.content()).not.toContain('ada@');
+    expect(await log.content()).not.toContain('ada@example');
     await second.sync();
     expect(await second.saveSnapshot()).toBe(first.head);
   });
@@ -221,7 +222,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     await second.saveSnapshot();
     held.release();
     expect((await erasing).files.rewritten).toContainEqual(expect.stringContaining('snapshots/'));
-    expect(await log.content()).not.toContain('ada@');
+    expect(await log.content()).not.toContain('ada@example');
     expect([(await open(log)).stateHash(), errors]).toEqual([first.stateHash(), []]);
   });
 
@@ -250,7 +251,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     await second.erase(rowOf('grace'), EMAIL);
     reading.release();
     expect((await erasing).offset).toBe(7);
-    expect(await log.content()).not.toMatch(/ada@|grace@/);
+    expect(await log.content()).not.toMatch(/(ada|grace)@example/);
   });
 
   it('corrects a projection that follows another process', async () => {
@@ -286,7 +287,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     await first.sync();
     held.release();
     await expect.poll(() => first.effects.parked().length, { timeout: 5000 }).toBe(1);
-    expect(await log.content()).not.toContain('ada@');
+    expect(await log.content()).not.toContain('ada@example');
   });
 
   it('does not let a transaction that waits write back what another process has erased', async () => {
@@ -305,6 +306,6 @@ export function sharedErasure(create: () => ErasableLog): void {
     await second.sync();
     held.release();
     await copying.catch(() => undefined);
-    expect([await log.content(), memoryOf(second)].join()).not.toContain('ada@');
+    expect([await log.content(), memoryOf(second)].join()).not.toContain('ada@example');
   });
 }

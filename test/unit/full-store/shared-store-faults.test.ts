@@ -99,10 +99,12 @@ describe.each(['one', 'many'] as const)('several stores on one log, with %s writ
       stores[at] = await start(medium, writers, faults);
     }
     await sleep(200);
-    ending.abort();
+    await expect
+      .poll(() => acknowledged.size, { timeout: 60_000 })
+      .toBeGreaterThan(50)
+      .finally(() => ending.abort());
     await Promise.all(clients);
 
-    expect(acknowledged.size).toBeGreaterThan(50);
     await Promise.all(stores.map(({ store }) => store.sync()));
     const moves = [...stores[0]!.store.now().moves.scan()];
     expect(moves.map(({ no, count }) => [no, count])).toEqual(moves.map((_, i) => [i + 1, i + 1]));

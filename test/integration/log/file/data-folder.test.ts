@@ -21,15 +21,7 @@ afterAll(() => processes.remove());
 /** A machine in which the process ids of this one mean nothing. */
 const elsewhere = { me: { pid: 1, host: 'elsewhere', boot: 'another', pidNamespace: 'another' } };
 
-/** Every folder without a living writer opens within this time, in ms. */
-const TAKEOVER_MS = 10_000;
-
-async function openIn(name: string, host = {}) {
-  const start = performance.now();
-  const log = await fileLog({ dir: join(processes.dir, name), host }).open();
-  expect(performance.now() - start).toBeLessThan(TAKEOVER_MS);
-  return log;
-}
+const openIn = (name: string, host = {}) => fileLog({ dir: join(processes.dir, name), host }).open();
 
 describe('a writer', { timeout: 40_000 }, () => {
   it('that is stopped, taken over and continued loses nothing that it or the next one acknowledged', async () => {

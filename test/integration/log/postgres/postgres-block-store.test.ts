@@ -93,9 +93,8 @@ it('is woken by a notification, long before it would poll', async () => {
   await server.until(`exists (select ${LISTENERS})`);
   await fill(writer, 1);
   await first;
-  const start = performance.now();
-  for (let index = 2; index <= 21; index++) await Promise.all([blocks.next(), fill(writer, index, index)]);
-  expect(performance.now() - start).toBeLessThan(10_000); // a second for each without notifications
+  // Without notifications, each block would take a second, and the test would time out.
+  for (let index = 2; index <= 100; index++) await Promise.all([blocks.next(), fill(writer, index, index)]);
 });
 
 it('leaves no LISTEN on the sessions of PgBouncer', async () => {

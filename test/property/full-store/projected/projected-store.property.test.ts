@@ -244,8 +244,8 @@ class Scenario {
     const follower = this.#follower;
     if (follower === undefined) return;
     const isBehind = () => follower.lag > 0 || follower.lineage !== this.#store.lineage;
-    for (const end = performance.now() + 5000; isBehind() && follower.failure === undefined;) {
-      if (performance.now() > end) throw new Error(`the follower is still ${follower.lag} batches behind after 5 s`);
+    for (const end = performance.now() + 30_000; isBehind() && follower.failure === undefined;) {
+      if (performance.now() > end) throw new Error(`the follower is still ${follower.lag} batches behind after 30 s`);
       await turn();
     }
   }

@@ -58,9 +58,9 @@ it('many texts are replaced in a time that does not depend on their number', () 
   const many = new Map(Array.from({ length: 50_000 }, (_, i) => [`text-${(i * 7919) % 1e6}x`, 'gone']));
   const replacer = replacerOf(many);
   const replace = (text: string) => replacer.replace(text);
-  const start = performance.now();
+  const { user } = process.cpuUsage();
   for (let i = 0; i < 10_000; i++) replace(`a string without any of them, number ${i}`);
-  expect(performance.now() - start).toBeLessThan(2000);
+  expect(process.cpuUsage().user - user).toBeLessThan(2e6);
   expect(replace('text-7919x')).toBe('gone');
 });
 

@@ -27,7 +27,7 @@ describe('a store with a log', () => {
     const first = await open(medium);
     const until = Date.now() + 60_000;
     await first.transact((tx) => {
-      tx.locks.insert({ name: 'a', until: until - 59_990 });
+      tx.locks.insert({ name: 'a', until: tx.at + 10 });
       tx.locks.insert({ name: 'b', until });
     });
     await expect.poll(() => first.now().locks.size).toBe(1);
@@ -76,7 +76,7 @@ describe('a shared log', () => {
   it.each(['one', 'many'] as const)('gets the deletions once if %s can write', async (writers) => {
     const medium = new BlockMedium();
     const stores = [await open(medium, writers), await open(medium, writers), await open(medium, writers)];
-    await stores[0]!.transact((tx) => tx.locks.insert({ name: 'a', until: Date.now() + 30 }));
+    await stores[0]!.transact((tx) => tx.locks.insert({ name: 'a', until: tx.at + 30 }));
     for (const store of stores) await expect.poll(() => store.head).toBe(2);
     await new Promise((resolve) => setTimeout(resolve, 300));
     expect(stores.map((store) => [store.head, store.now().locks.size])).toEqual([
@@ -89,7 +89,7 @@ describe('a shared log', () => {
   it('gets them from the process that takes over', async () => {
     const medium = new BlockMedium();
     const [first, second] = [await open(medium, 'one'), await open(medium, 'one')];
-    const { offset } = await first.transact((tx) => tx.locks.insert({ name: 'a', until: Date.now() + 200 }));
+    const { offset } = await first.transact((tx) => tx.locks.insert({ name: 'a', until: tx.at + 200 }));
     await second.waitFor(offset);
     await first.close();
     await expect.poll(() => second.now().locks.size, { timeout: 5000 }).toBe(0);

@@ -225,7 +225,7 @@ describe('the cost of stats', () => {
     return count;
   }
 
-  it('is the same for 100 rows and for 100,000, and no row is read', { timeout: 60_000 }, () => {
+  it('is the same for 100 rows and for 100,000, and no row is read', () => {
     expect(calls(100_000)).toBe(calls(100));
   });
 });

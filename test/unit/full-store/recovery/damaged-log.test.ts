@@ -80,7 +80,7 @@ const LENGTHS = 173;
 const CODES = /^(?:Damaged|FormatUnknown|LogLocked)$/;
 
 describe.each([true, false])('a store on a damaged log (closed: %s)', (isClosed) => {
-  it('has a valid state or reports the damage, for changed bits and truncated files', { timeout: 60_000 }, async () => {
+  it('has a valid state or reports the damage, for changed bits and truncated files', async () => {
     const original = await writeLog(isClosed);
     const names = await original.disk.list('log');
     // If the log was not closed, a truncated newest segment can be a torn write.

@@ -79,10 +79,9 @@ it('erases a row whose old texts together are larger than a block', async () => 
   const medium = new BlockMedium();
   await using store = await openStore({ tables, log: erasableLog(medium) });
   for (let version = 0; version < 6; version++)
-    await store.transact((tx) => tx.people.put({ id: 'ada-id', email: `ada@${version} `.repeat(10_000) }));
+    await store.transact((tx) => tx.people.put({ id: 'ada-id', email: `ada@example${version} `.repeat(5000) }));
   expect((await store.erase(ROW)).offset).toBe(7);
-  expect(contentOf(medium).includes('ada@')).toBe(false);
-  expect(contentOf(medium).includes('ada-id')).toBe(false);
+  expect(ADA.test(contentOf(medium))).toBe(false);
 });
 
 it('says what to do if an erasure changes more than fits into a block', async () => {
@@ -96,5 +95,5 @@ it('says what to do if an erasure changes more than fits into a block', async ()
   await expect(store.erase(ROW)).rejects.toMatchObject({ code: 'BatchTooLarge', message });
   await store.transact((tx) => tx.stream('mail').truncate(3));
   await store.erase(ROW);
-  expect(contentOf(medium).includes('ada@')).toBe(false);
+  expect(contentOf(medium).includes('ada@example')).toBe(false);
 });

@@ -210,7 +210,7 @@ describe('a copy of a folder', () => {
     }
   }
 
-  it('opens though the original saved snapshots and removed files before each file', { timeout: 30_000 }, async () => {
+  it('opens though the original saved snapshots and removed files before each file', async () => {
     const options = { segmentBytes: 3000, snapshotEvery: { batches: 1e9 }, keep: { batches: 5 } };
     let store = await open('data', options);
     const write = async (count: number) => {

@@ -68,7 +68,7 @@ function flipped(bytes: Uint8Array, bit: number): Uint8Array {
 }
 
 describe('a log with one changed bit', () => {
-  it('is rejected if it was closed, naming the file and byte', { timeout: 60_000 }, async () => {
+  it('is rejected if it was closed, naming the file and byte', async () => {
     const made = await written(true);
     for (const path of [...SEGMENTS, 'log/clean']) {
       const bytes = made.disk.bytesOf(path);
@@ -93,30 +93,26 @@ describe('a log with one changed bit', () => {
     }
   });
 
-  it(
-    'is truncated there if it was not closed and nothing valid follows, else rejected',
-    { timeout: 60_000 },
-    async () => {
-      const made = await written(false);
-      for (const path of SEGMENTS) {
-        const bytes = made.disk.bytesOf(path);
-        const ends = frameEnds(bytes);
-        for (let bit = 0; bit < bytes.length * 8; bit += path === SEGMENTS[0] ? 7 : 1) {
-          const found = await readWith(made, path, flipped(bytes, bit));
-          const what = `bit ${bit} of ${path}`;
-          if (typeof found !== 'number') expect(found, what).toMatchObject({ file: path });
-          // only the newest entry can be taken for one that was interrupted, or nothing is lost at all
-          else if (bit >> 3 < ends.at(-1)!) expect([6, 7], what).toContain(found);
-          else expect(found, what).toBe(7);
-          if (path === SEGMENTS[0]) expect(found, what).toBeInstanceOf(MemoirError);
-        }
+  it('is truncated there if it was not closed and nothing valid follows, else rejected', async () => {
+    const made = await written(false);
+    for (const path of SEGMENTS) {
+      const bytes = made.disk.bytesOf(path);
+      const ends = frameEnds(bytes);
+      for (let bit = 0; bit < bytes.length * 8; bit += path === SEGMENTS[0] ? 7 : 1) {
+        const found = await readWith(made, path, flipped(bytes, bit));
+        const what = `bit ${bit} of ${path}`;
+        if (typeof found !== 'number') expect(found, what).toMatchObject({ file: path });
+        // only the newest entry can be taken for one that was interrupted, or nothing is lost at all
+        else if (bit >> 3 < ends.at(-1)!) expect([6, 7], what).toContain(found);
+        else expect(found, what).toBe(7);
+        if (path === SEGMENTS[0]) expect(found, what).toBeInstanceOf(MemoirError);
       }
-    },
-  );
+    }
+  });
 });
 
 describe('a log with a truncated file', () => {
-  it('is rejected if it was closed, or if the file is not the newest', { timeout: 60_000 }, async () => {
+  it('is rejected if it was closed, or if the file is not the newest', async () => {
     const closed = await written(true);
     const open = await written(false);
     for (const [made, path] of [
@@ -130,7 +126,7 @@ describe('a log with a truncated file', () => {
     }
   });
 
-  it('keeps the complete entries if it was not closed, even before trailing zeros', { timeout: 60_000 }, async () => {
+  it('keeps the complete entries if it was not closed, even before trailing zeros', async () => {
     const made = await written(false);
     const bytes = made.disk.bytesOf(SEGMENTS[1]);
     const ends = frameEnds(bytes);

@@ -70,7 +70,8 @@ it('an erasure leaves nothing of them in files that an older version of the even
   await store.erase(row);
   expect([...store.stream('all').read()]).toMatchObject(ERASED);
   await store.close();
-  for (const file of readdirSync(dir)) expect(readFileSync(join(dir, file), 'latin1')).not.toMatch(/ada@|"kg":7[01]/);
+  for (const file of readdirSync(dir))
+    expect(readFileSync(join(dir, file), 'latin1')).not.toMatch(/ada@example|"kg":7[01]/);
 
   for (const isFromLog of [false, true]) {
     if (isFromLog) for (const file of readdirSync(dir)) if (file.startsWith('snapshot-')) rmSync(join(dir, file));
