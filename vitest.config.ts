@@ -222,6 +222,8 @@ export default defineConfig({
       }),
       project('integration', {
         include: ['test/integration/**/*.test.ts'],
+        maxWorkers: 3, // about half of the time is spent waiting for servers and timers
+        sequence: { groupOrder: 1 }, // Vitest runs projects together only if they have as many workers
         globalSetup: ['test/support/build-inspector-page.ts'],
         setupFiles: ['test/support/check-stores.ts'],
         testTimeout: 60_000,

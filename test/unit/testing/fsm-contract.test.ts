@@ -1,8 +1,13 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
 import fc from 'fast-check';
-import { describe, expect, it, vi } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 
 import type { Entry } from '../../../src/fsm.js';
 import { fsmContract, type Check } from '../../../src/testing.js';
+import { bundleScript } from '../../support/bundle-script.js';
 import { create, createWithPid } from '../../support/contract-machine.js';
 import { payingMachine } from '../../support/paying-machine.js';
 import * as clockReadingMachines from '../../support/clock-reading-machines.js';
@@ -18,6 +23,9 @@ const otherProcess = {
   module: new URL('../../support/contract-machine.ts', import.meta.url),
   execArgv: ['--import', 'tsx'],
 };
+const dir = mkdtempSync(join(tmpdir(), 'memoir-machines-'));
+afterAll(() => rmSync(dir, { recursive: true }));
+
 const contract = (factory: () => Machine) =>
   fsmContract({ create: factory, commands, runs: 12, entriesMax: 12, seed: 7 });
 
@@ -35,17 +43,15 @@ function withMethods(machine: Machine, replace: (machine: Machine) => Partial<Ma
   });
 }
 
-/** The names of the checks that fail. */
+/** The names of the checks that fail. Their logs are not shrunk, which would take most of the time. */
 async function failing(checks: readonly Check[]): Promise<string[]> {
   const names: string[] = [];
-  for (const { name, run } of checks) {
-    await run().catch(() => names.push(name));
-  }
+  const usual = fc.readConfigureGlobal();
+  fc.configureGlobal({ ...usual, endOnFailure: true });
+  for (const { name, run } of checks) await run().catch(() => names.push(name));
+  fc.configureGlobal(usual);
   return names;
 }
-
-// Some checks start another process, which has to compile the code.
-vi.setConfig({ testTimeout: 60_000 });
 
 /** The message of a check that fails. */
 async function messageOf({ run }: Check): Promise<string> {
@@ -128,10 +134,12 @@ describe('the contract fails if', () => {
     expect(await failing(only(AT_ANY_TIME, () => create(fault)))).toEqual([AT_ANY_TIME]);
   });
 
+  // One file, which each of the processes loads much faster than the sources.
+  let clockReaders: Promise<string> | undefined;
   it.each(Object.entries(clockReadingMachines))(
     'the module kept a reference to a clock when it was loaded: %s',
     async (name, createMachine) => {
-      const module = new URL('../../support/clock-reading-machines.ts', import.meta.url);
+      const module = await (clockReaders ??= bundleScript('test/support/clock-reading-machines.ts', dir));
       const checks = fsmContract({
         create: createMachine,
         commands,
@@ -240,6 +248,7 @@ describe('the contract fails if', () => {
       create: createWithPid,
       commands,
       otherProcess: { ...otherProcess, name: 'createWithPid' },
+      runs: 12,
       // Few logs are tested, and with some seeds they contain no accepted command.
       seed: 7,
     });

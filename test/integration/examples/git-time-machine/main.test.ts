@@ -14,6 +14,7 @@ import { differences, historyOf, tree } from '../../../../examples/git-time-mach
 import { loadRecordedHistory } from '../../../../examples/git-time-machine/recorded-history.js';
 import { TimeMachine } from '../../../../examples/git-time-machine/time-machine.js';
 import { verifyTrees } from '../../../../examples/git-time-machine/verify.js';
+import { bundleScript } from '../../../support/bundle-script.js';
 import { bigRepository } from '../../../support/git-big-repository.js';
 import { FastImport, git, initRepository } from '../../../support/git-fast-import.js';
 import { fixtureRepository } from '../../../support/git-fixture.js';
@@ -23,9 +24,13 @@ import { root } from '../../../support/repository.js';
 
 const folder = temporaryFolder();
 
+/** The program of `npm start` in one file, which starts in a fraction of the time. */
+let main: string;
+
 beforeAll(async () => {
   await fixtureRepository(folder('odd'));
-});
+  main = await bundleScript('examples/git-time-machine/main.ts', folder('bundle'));
+}, 60_000);
 
 interface Outcome {
   readonly out: Buffer;
@@ -41,9 +46,7 @@ async function run(command: string, args: readonly string[], cwd = root): Promis
 }
 
 const start = (...args: readonly string[]): Promise<Outcome> => run('npm', ['start', '-s', '--', ...args]);
-/** The command of `npm start`. Without npm it takes half the time. */
-const main = ['--import', 'tsx', join(root, 'examples/git-time-machine/main.ts')];
-const runMain = (...args: readonly string[]): Promise<Outcome> => run('node', [...main, ...args]);
+const runMain = (...args: readonly string[]): Promise<Outcome> => run('node', [main, ...args]);
 
 const NAME_STATUS = ['diff-tree', '-r', '--no-renames', '--ignore-submodules=none', '--name-status'];
 
@@ -207,7 +210,7 @@ describe('npm start', () => {
       [join(path, '.git'), 'side'],
       [`${path}/odd`, ':/Link'],
     ] as const;
-    const outcomes = await Promise.all(points.map(([at, point]) => start(at, '--tree', point)));
+    const outcomes = await Promise.all(points.map(([at, point]) => runMain(at, '--tree', point)));
     for (const [i, { out, code }] of outcomes.entries()) {
       const [at, point] = points[i]!;
       expectSameBytes(out, git(at, 'ls-tree', '-r', point), point);
@@ -219,7 +222,7 @@ describe('npm start', () => {
   it('prints the tree at a date', async () => {
     const date = '2024-01-01T17:30:00+01:00';
     const [id] = ids(folder('odd'), '-1', '--first-parent', `--before=${date}`, 'HEAD');
-    const { out, code } = await start(folder('odd'), `--tree=${date}`);
+    const { out, code } = await runMain(folder('odd'), `--tree=${date}`);
     expectSameBytes(out, git(folder('odd'), 'ls-tree', '-r', id!), date);
     expect(code).toBe(0);
   });
@@ -257,10 +260,9 @@ describe('npm start', () => {
   });
 
   it('exits without an error if its output is closed early', async () => {
-    const machine = 'node --import tsx examples/git-time-machine/main.ts';
-    const shell = `${machine} "$1" --tree HEAD | head -c 1; echo " $PIPESTATUS"`;
+    const shell = 'node "$2" "$1" --tree HEAD | head -c 1; echo " $PIPESTATUS"';
     await bigRepository(folder('wide'), { commits: 1, changes: 5000 });
-    const pipe = await run('bash', ['-c', shell, 'bash', folder('wide')]);
+    const pipe = await run('bash', ['-c', shell, 'bash', folder('wide'), main]);
     expect(pipe.out.toString()).toBe('1 0\n');
     expect(pipe.errors).toMatch(/^Read 1 commit in [\d.]+ s\.\n$/);
   });
@@ -306,7 +308,7 @@ describe('--watch', () => {
     };
     commit('first');
     commit('second');
-    const child = spawn('node', [...main, path, '--watch'], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn('node', [main, path, '--watch'], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
     const ended = new Promise<number | null>((resolve) => child.once('close', resolve));
     try {
       const output = new ProcessOutput(child);

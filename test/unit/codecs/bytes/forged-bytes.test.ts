@@ -1,3 +1,5 @@
+import { getHeapStatistics } from 'node:v8';
+
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -39,9 +41,9 @@ const HEAP_PER_BYTE = 64;
 /** Buffer bytes that a decoder may allocate besides copies of the input: initial pages of writers and file buffers. */
 const BUFFERS_MAX = 2 ** 16;
 
-/** Memory in use. Buffers count from their allocation until they are collected. */
+/** Memory in use. Buffers count from their allocation until they are collected. `process.memoryUsage` reads a file. */
 const memoryUsage = (): { readonly heap: number; readonly buffers: number } => {
-  const { heapUsed: heap, arrayBuffers: buffers } = process.memoryUsage();
+  const { used_heap_size: heap, external_memory: buffers } = getHeapStatistics();
   return { heap, buffers };
 };
 
@@ -163,7 +165,7 @@ describe('forged counts and lengths', () => {
     await expectRejected(to.since(0), (forged) => coder.read(new ByteReader(forged)));
   });
 
-  it.each(codecs)('take memory in proportion to the input, in rows in %s', { timeout: 60_000 }, async (_n, codec) => {
+  it.each(codecs)('take memory in proportion to the input, in rows in %s', async (_n, codec) => {
     const coder = codec.coder(shapeOf(Row), 'tests');
     for (const size of [2 ** 12, 2 ** 16, 2 ** 20]) {
       const to = new ByteWriter(1);
@@ -184,26 +186,22 @@ describe('forged counts and lengths', () => {
     }
   });
 
-  it.each(codecs)(
-    'are rejected in snapshots in %s with a valid checksum',
-    { timeout: 60_000 },
-    async (_name, codec) => {
-      const store = createStore({ tables: { rows: table(Row, { primaryKey: 'id' }) }, codec });
-      store.transact((tx) => [tx.rows.put(row), tx.nextId('s')], { id: 'one', meta: { m: [1] } });
-      const whole = await store.snapshot().toBytes();
-      const { stateHash } = await readSnapshot(whole, { codec });
-      const blocks: Uint8Array[] = [];
-      expect(replaceBlocks(whole, (data) => (blocks.push(data), data))).toEqual(whole);
-      expect(blocks.length).toBe(1);
-      await expectRejected(blocks[0]!, async (forged) => {
-        const image = await readSnapshot(
-          replaceBlocks(whole, () => forged),
-          { codec },
-        );
-        expect(image.stateHash).toBe(stateHash);
-      });
-    },
-  );
+  it.each(codecs)('are rejected in snapshots in %s with a valid checksum', async (_name, codec) => {
+    const store = createStore({ tables: { rows: table(Row, { primaryKey: 'id' }) }, codec });
+    store.transact((tx) => [tx.rows.put(row), tx.nextId('s')], { id: 'one', meta: { m: [1] } });
+    const whole = await store.snapshot().toBytes();
+    const { stateHash } = await readSnapshot(whole, { codec });
+    const blocks: Uint8Array[] = [];
+    expect(replaceBlocks(whole, (data) => (blocks.push(data), data))).toEqual(whole);
+    expect(blocks.length).toBe(1);
+    await expectRejected(blocks[0]!, async (forged) => {
+      const image = await readSnapshot(
+        replaceBlocks(whole, () => forged),
+        { codec },
+      );
+      expect(image.stateHash).toBe(stateHash);
+    });
+  });
 
   it('are rejected in Avro containers', async () => {
     const head = containerHead('"string"', { 'memoir.a': 'b' });
@@ -222,7 +220,7 @@ describe('forged counts and lengths', () => {
     await expectRejected(to.since(0), (forged) => readFrame(forged, 0, forged.length));
   });
 
-  it('are rejected in log files', { timeout: 60_000 }, async () => {
+  it('are rejected in log files', async () => {
     const disk = new SimulatedDisk();
     const host = new SimulatedHost();
     const log = await host.plan(disk).open();
