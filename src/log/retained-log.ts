@@ -76,11 +76,6 @@ export class RetainedLog implements ReadOnlyLog {
     return isSync ? this.floor : this.retainedFrom;
   }
 
-  /** Where work that reads every batch begins if it is not told: a synchronous call must not block for minutes. */
-  startFor({ isSync }: Pacer): number {
-    return isSync ? this.windowFloor : this.retainedFrom;
-  }
-
   /** @throws `OffsetCompacted`, `OffsetInFuture` unless work with this pacer can read the batch */
   checkBatch(offset: number, pacer: Pacer): void {
     if (offset < this.floorFor(pacer)) throw compactedError(this, offset, this.floorFor(pacer));
@@ -115,6 +110,11 @@ export class RetainedLog implements ReadOnlyLog {
   *offsetAt(time: number, pacer: Pacer): Steps<number> {
     return this.#archive === undefined ? this.memory.offsetAt(time) : yield* this.#archive.offsetAt(time, pacer);
   }
+}
+
+/** Where work that reads every batch begins if it is not told: a synchronous call must not block for minutes. */
+export function defaultStart(log: RetainedLog, { isSync }: Pacer): number {
+  return isSync ? log.windowFloor : log.retainedFrom;
 }
 
 class RetainedReader implements BatchReader {

@@ -1,4 +1,4 @@
-import { ByteWriter } from '../../src/codecs/bytes/byte-writer.js';
+import { ByteWriter, writeUint32 } from '../../src/codecs/bytes/byte-writer.js';
 import { containerHead, writeBlock } from '../../src/codecs/bytes/avro-container.js';
 import { crc32c } from '../../src/codecs/bytes/crc32c.js';
 
@@ -22,7 +22,7 @@ export function snapshotBytes(offset: number, text = '', notes: Readonly<Record<
   end.long(2);
   end.long(0);
   end.fixed(new Uint8Array(16));
-  end.uint32(crc32c(to.bytes, 0, to.at));
+  writeUint32(end, crc32c(to.bytes, 0, to.at));
   writeBlock(to, 1, end.since(0), head.sync);
   return to.since(0);
 }

@@ -59,12 +59,6 @@ export class ByteWriter {
     this.at = at + length;
   }
 
-  /** Writes four bytes, little-endian. */
-  uint32(value: number): void {
-    this.reserve(4);
-    for (let shift = 0; shift < 32; shift += 8) this.bytes[this.at++] = (value >>> shift) & 0xff;
-  }
-
   /** Writes eight bytes, little-endian. */
   double(value: number): void {
     this.reserve(8);
@@ -159,6 +153,12 @@ export class ByteWriter {
   since(start: number): Uint8Array {
     return this.bytes.slice(start, this.at);
   }
+}
+
+/** Writes four bytes, little-endian. */
+export function writeUint32(to: ByteWriter, value: number): void {
+  to.reserve(4);
+  for (let shift = 0; shift < 32; shift += 8) to.bytes[to.at++] = (value >>> shift) & 0xff;
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { handOutBatch } from '../../log/hand-out.js';
 import { offsetOf, type Position } from '../../log/position.js';
+import { defaultStart } from '../../log/retained-log.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/pacer.js';
 import type { Steps } from '../../platform/steps.js';
@@ -56,7 +57,7 @@ export function* firstWhere(
   const search = new ConditionSearch(parts, condition);
   const { retained } = parts;
   const { head } = retained;
-  const from = start === undefined ? retained.startFor(pacer) - 1 : offsetOf(retained, start);
+  const from = start === undefined ? defaultStart(retained, pacer) - 1 : offsetOf(retained, start);
   retained.checkState(from, pacer);
   const cursor = new StateCursor(parts, true, 'firstWhere()', pacer);
   if (search.holdsIn(yield* cursor.moveTo(from))) return { offset: from, batch: undefined };

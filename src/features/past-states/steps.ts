@@ -2,6 +2,7 @@ import type { OffsetRange } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { handOutBatch } from '../../log/hand-out.js';
 import { lineageChangedError, offsetOf, type Position } from '../../log/position.js';
+import { defaultStart } from '../../log/retained-log.js';
 import type { Abort } from '../../platform/abort.js';
 import { checkOptions } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/pacer.js';
@@ -61,7 +62,7 @@ function offsetsOf({ retained }: PastStateParts, range: AnyStepsRange, pacer: Pa
   const { head } = retained;
   // As in `changes`, offset 0 means the first batch.
   const to = Math.max(1, offsetOf(retained, range.to ?? head));
-  const usual = retained.startFor(pacer);
+  const usual = defaultStart(retained, pacer);
   const from = Math.max(1, offsetOf(retained, range.from ?? (to < usual ? retained.floorFor(pacer) : usual)));
   // There is nothing after the head yet, and no batch at the head of a store that was started from a snapshot.
   if (from === head + 1 || (from === head && retained.retainedFrom > head)) return undefined;

@@ -1,4 +1,4 @@
-import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
+import { ByteWriter, writeUint32 } from '../../codecs/bytes/byte-writer.js';
 import { beginBlock, BLOCK_OVERHEAD_BYTES_MAX, blockOf, containerHead } from '../../codecs/bytes/avro-container.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
@@ -59,7 +59,7 @@ export function* encodeSnapshot(current: SnapshotLayout, state: SnapshotState): 
   to.long(layout.footerBranch);
   to.long(rows);
   to.fixed(hash.digest());
-  to.uint32(blocks.crc);
+  writeUint32(to, blocks.crc);
   blocks.entries = 1;
   yield blocks.end();
 }

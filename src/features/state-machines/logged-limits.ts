@@ -1,3 +1,4 @@
+import { measureRows } from '../../projections/tables/row-size.js';
 import { limitSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
@@ -68,7 +69,7 @@ export class LoggedLimits {
     for (const name of [...engine.tables.keys()].sort()) {
       add(name, `.${name}`);
       const { rowSize, rows } = engine.tables.get(name)!;
-      if ((limits['bytes'] ?? limits[`bytes.${name}`]) !== undefined) rowSize.measure(rows.entries());
+      if ((limits['bytes'] ?? limits[`bytes.${name}`]) !== undefined) measureRows(rowSize, rows.entries());
     }
   }
 }

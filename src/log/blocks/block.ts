@@ -1,5 +1,5 @@
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
-import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
+import { ByteWriter, writeUint32 } from '../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -68,7 +68,7 @@ export function encodeBlock(block: Omit<Block, 'prefix'> & Partial<Block>): Uint
   for (const body of bodies) to.counted(body);
   const { at } = to;
   to.at = 0;
-  to.uint32(crc32c(to.bytes, 4, at));
+  writeUint32(to, crc32c(to.bytes, 4, at));
   return to.bytes.subarray(0, at);
 }
 

@@ -1,5 +1,5 @@
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
-import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
+import { ByteWriter, writeUint32 } from '../../codecs/bytes/byte-writer.js';
 import { readBlocks, readHead, writeBlock } from '../../codecs/bytes/avro-container.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
@@ -101,7 +101,7 @@ class EntryCopier {
   #copyFooter(from: ByteReader, crc: number): void {
     this.#to.fixed(passed(from, () => [from.long(), from.fixed(16)]));
     from.uint32();
-    this.#to.uint32(crc);
+    writeUint32(this.#to, crc);
   }
 }
 

@@ -1,5 +1,5 @@
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
-import type { ByteWriter } from '../../codecs/bytes/byte-writer.js';
+import { writeUint32, type ByteWriter } from '../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 
@@ -53,11 +53,11 @@ export interface Frame {
 export function writeFrame(to: ByteWriter, body: Uint8Array, previous: Uint8Array, seal?: Seal): void {
   const { at } = to;
   const flags = seal === undefined ? 0 : HAS_SEAL + (seal.isDigest ? IS_DIGEST : 0);
-  to.uint32(flags + FRAME_OVERHEAD_BYTES + (seal?.bytes.length ?? 0) + body.length);
+  writeUint32(to, flags + FRAME_OVERHEAD_BYTES + (seal?.bytes.length ?? 0) + body.length);
   to.fixed(body);
   if (seal !== undefined) to.fixed(seal.bytes);
   to.fixed(previous);
-  to.uint32(crc32c(to.bytes, at, to.at));
+  writeUint32(to, crc32c(to.bytes, at, to.at));
 }
 
 /** Reads the frame at a position. @throws a `ValueError` `Damaged` if it is incomplete or its checksum is wrong */

@@ -45,10 +45,6 @@ export class Feed {
     return this.#closed;
   }
 
-  get listeners(): number {
-    return this.#listeners.size;
-  }
-
   /** Adds a listener, which receives the next batch delivered; returns a function that removes it. */
   add(listener: Listener): () => void {
     this.#listeners.add(listener);

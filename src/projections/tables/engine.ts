@@ -227,11 +227,6 @@ export class Engine {
     }
   }
 
-  /** Old row versions kept for readers. */
-  get retainedVersions(): number {
-    return this.#tables.reduce((sum, table) => sum + table.retainedVersions, 0);
-  }
-
   /** The floor of the last `trim`. */
   get floor(): number {
     return this.#floor;

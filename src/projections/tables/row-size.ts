@@ -17,14 +17,6 @@ export class RowSize {
     this.isMeasured = isMeasured;
   }
 
-  /** Begins to keep the size of all rows, unless it is kept already. Call between transactions. */
-  measure(rows: Iterable<readonly [number, Row | undefined]>): void {
-    if (this.isMeasured) return;
-    this.isMeasured = true;
-    for (const [, row] of rows) this.replace(undefined, row);
-    this.endTransaction();
-  }
-
   replace(before: Row | undefined, after: Row | undefined): void {
     if (!this.isMeasured) return;
     if (before !== undefined) this.current -= this.of(before);
@@ -34,4 +26,12 @@ export class RowSize {
   endTransaction(): void {
     this.committed = this.current;
   }
+}
+
+/** Begins to keep the size of all rows, unless it is kept already. Call between transactions. */
+export function measureRows(size: RowSize, rows: Iterable<readonly [number, Row | undefined]>): void {
+  if (size.isMeasured) return;
+  size.isMeasured = true;
+  for (const [, row] of rows) size.replace(undefined, row);
+  size.endTransaction();
 }

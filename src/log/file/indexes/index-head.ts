@@ -1,5 +1,5 @@
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
-import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
+import { ByteWriter, writeUint32 } from '../../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { DIGEST_BYTES, equalBytes } from '../../format/frame.js';
@@ -46,14 +46,14 @@ export function encodeHead(head: IndexHead): Uint8Array {
   fields.double(head.erasure);
   fields.string(head.source);
   for (const bytes of [last.digest, head.tail]) fields.fixed(bytes);
-  for (const crc of [head.positionsCrc, head.directoryCrc]) fields.uint32(crc);
+  for (const crc of [head.positionsCrc, head.directoryCrc]) writeUint32(fields, crc);
   for (const count of [head.positions, head.postings, size, last.offset, blocks.length]) fields.long(count);
   for (const number of blocks) fields.long(number);
   const to = new ByteWriter();
   to.fixed(MAGIC);
-  to.uint32(PREFIX_BYTES + fields.at + CRC_BYTES);
+  writeUint32(to, PREFIX_BYTES + fields.at + CRC_BYTES);
   to.fixed(fields.since(0));
-  to.uint32(crc32c(to.bytes, 0, to.at));
+  writeUint32(to, crc32c(to.bytes, 0, to.at));
   return to.since(0);
 }
 
