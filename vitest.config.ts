@@ -128,6 +128,7 @@ export default defineConfig({
       { find: /^memoir\/inspector$/, replacement: join(root, 'src/inspector.ts') },
       { find: /^memoir\/log\/file$/, replacement: join(root, 'src/log-file.ts') },
       { find: /^memoir\/log\/etcd$/, replacement: join(root, 'src/log-etcd.ts') },
+      { find: /^memoir\/log\/indexeddb$/, replacement: join(root, 'src/log-indexeddb.ts') },
       { find: /^memoir\/log\/jetstream$/, replacement: join(root, 'src/log-jetstream.ts') },
       { find: /^memoir\/log\/postgres$/, replacement: join(root, 'src/log-postgres.ts') },
       { find: /^memoir\/log\/shared$/, replacement: join(root, 'src/log-shared.ts') },
@@ -202,7 +203,7 @@ export default defineConfig({
         testTimeout: 60_000 * effort,
       }),
       project('browser', {
-        include: browserTests,
+        include: [...browserTests, 'test/browser/*.test.ts'],
         exclude: [...slow, ...generating],
         isolate: false,
         setupFiles: ['test/support/runs.ts', 'test/support/check-stores.ts'],

@@ -70,6 +70,16 @@ const PROGRAMS = [
       print(fsm.store.now().tasks.size);`,
   },
   {
+    entry: 'memoir/log/indexeddb',
+    above: 'memoir',
+    kBMax: 12,
+    prints: [0, 1, 'many'],
+    source: `
+      import { indexedDbLog } from 'memoir/log/indexeddb';
+      ${storeFrom('memoir')}
+      print(indexedDbLog({ name: 'tasks' }).writers);`,
+  },
+  {
     entry: 'memoir/log/shared',
     above: 'memoir',
     kBMax: 10,

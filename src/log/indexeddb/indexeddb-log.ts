@@ -1,0 +1,27 @@
+import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { SHARED_LOG_OPTIONS, sharedLog, type SharedLogOptions, type SharedLogPlan } from '../blocks/shared-log.js';
+import { IndexedDbBlockStore } from './indexeddb-block-store.js';
+
+/** Options of `indexedDbLog`: those of every shared log. Here, `writers` is `many` by default. */
+export type IndexedDbLogOptions = SharedLogOptions;
+
+/**
+ * A log in the IndexedDB of a browser. All tabs and workers of a site that open the same name share one store. It
+ * retains the whole history by default, and supports `erase`.
+ *
+ * @param options the `name` of the log, and further settings; see {@link SharedLogOptions}
+ * @returns the log, for the option `log` of `openStore`
+ * @throws `OptionInvalid`
+ *
+ * @example
+ * ```ts ignore it needs a browser
+ * const store = await openStore({ tables, log: indexedDbLog({ name: 'notes' }) });
+ * ```
+ */
+export function indexedDbLog(options: IndexedDbLogOptions): SharedLogPlan {
+  checkOptions('indexedDbLog', options, SHARED_LOG_OPTIONS);
+  const { name, writers = 'many' } = options;
+  if (typeof name !== 'string' || name === '')
+    throw new MemoirError('OptionInvalid', `name must be a non-empty string, got ${show(name)}`, { path: 'name' });
+  return sharedLog(() => IndexedDbBlockStore.open(name), { ...options, writers });
+}
