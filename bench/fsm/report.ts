@@ -75,8 +75,14 @@ function snapshots(figures: Figures): string {
     times(figures, order, orders, ['restore']),
   ]);
   const head = [
-    ...[`${count(orders[0]!.rows)} rows`, 'capture, ms', 'write during entries, ms'],
-    ...['slice at p99, ms', 'longest slice, ms', 'longest garbage collection, ms', 'bytes per row', 'restore, ms'],
+    `${count(orders[0]!.rows)} rows`,
+    'capture, ms',
+    'write during entries, ms',
+    'slice at p99, ms',
+    'longest slice, ms',
+    'longest garbage collection, ms',
+    'bytes per row',
+    'restore, ms',
   ];
   return table([...head, `speedup over ${PEER}`], rows);
 }
@@ -88,20 +94,33 @@ function inRaft(figures: Figures): string {
     const of = (name: string) => digits(figures.median(order, name));
     const than = (...names: string[]) => times(figures, order, orders, names);
     return [
-      ...[String(order['peer']), digits(1e9 / figures.median(order, 'create')!)],
-      ...[digits(1e9 / figures.median(order, 'move')!), than(...APPLY), digits(figures.median(order, 'alone')! / 1e3)],
-      ...[than('alone'), of('snapshot'), than('snapshot'), of('p99'), of('longest'), of('restore'), than('restore')],
+      String(order['peer']),
+      digits(1e9 / figures.median(order, 'create')!),
+      digits(1e9 / figures.median(order, 'move')!),
+      than(...APPLY),
+      digits(figures.median(order, 'alone')! / 1e3),
+      than('alone'),
+      of('snapshot'),
+      than('snapshot'),
+      of('p99'),
+      of('longest'),
+      of('restore'),
+      than('restore'),
     ];
   });
   const head = [
-    ...[
-      `${count(orders[0]!.rows)} rows, in hashicorp/raft`,
-      'creates per second',
-      'moves per second',
-      `speedup over ${PEER}`,
-    ],
-    ...['a single client, µs per entry', `speedup over ${PEER}`, 'snapshot during entries, ms', `speedup over ${PEER}`],
-    ...['entry during the snapshot at p99, ms', 'longest entry, ms', 'restore, ms', `speedup over ${PEER}`],
+    `${count(orders[0]!.rows)} rows, in hashicorp/raft`,
+    'creates per second',
+    'moves per second',
+    `speedup over ${PEER}`,
+    'a single client, µs per entry',
+    `speedup over ${PEER}`,
+    'snapshot during entries, ms',
+    `speedup over ${PEER}`,
+    'entry during the snapshot at p99, ms',
+    'longest entry, ms',
+    'restore, ms',
+    `speedup over ${PEER}`,
   ];
   return table(head, rows);
 }

@@ -4,8 +4,27 @@ import { NAMESPACES, PRIORITIES, STATUSES, type Row } from './rows.js';
 
 /** All workloads in the order of execution. The Go program has the same list. */
 export const WORKLOADS = [
-  ...['W1', 'W5hit', 'W5miss', 'W6', 'W7', 'W8', 'W9', 'W9s', 'W2', 'W3', 'W4a', 'W4b'],
-  ...['W11ref', 'W11', 'W11read', 'W10a', 'W10b', 'W12', 'W12restore', 'W12json', 'W12jsonRestore'],
+  'W1',
+  'W5hit',
+  'W5miss',
+  'W6',
+  'W7',
+  'W8',
+  'W9',
+  'W9s',
+  'W2',
+  'W3',
+  'W4a',
+  'W4b',
+  'W11ref',
+  'W11',
+  'W11read',
+  'W10a',
+  'W10b',
+  'W12',
+  'W12restore',
+  'W12json',
+  'W12jsonRestore',
 ] as const;
 export type Workload = (typeof WORKLOADS)[number];
 

@@ -1,8 +1,7 @@
 import { Command } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { countOption, jsonOption } from '../options/command-options.js';
-import { examples } from '../options/examples.js';
+import { countOption, examples, jsonOption } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function compactCommand(terminal: Terminal): Command {

@@ -1,8 +1,7 @@
 import { Command, Option } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { definitionsOption } from '../options/command-options.js';
-import { examples } from '../options/examples.js';
+import { definitionsOption, examples } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function exportCommand(terminal: Terminal): Command {

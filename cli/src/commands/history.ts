@@ -1,8 +1,7 @@
 import { Command } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { definitionsOption, jsonOption } from '../options/command-options.js';
-import { examples } from '../options/examples.js';
+import { definitionsOption, examples, jsonOption } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function historyCommand(terminal: Terminal): Command {

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { examples } from '../options/examples.js';
+import { examples } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function infoCommand(terminal: Terminal): Command {

@@ -1,8 +1,7 @@
 import { Command } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { countOption, definitionsOption, jsonOption } from '../options/command-options.js';
-import { examples } from '../options/examples.js';
+import { countOption, definitionsOption, examples, jsonOption } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function logCommand(terminal: Terminal): Command {

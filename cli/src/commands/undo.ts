@@ -1,8 +1,7 @@
 import { Command, InvalidArgumentError } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { jsonOption } from '../options/command-options.js';
-import { examples } from '../options/examples.js';
+import { examples, jsonOption } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function undoCommand(terminal: Terminal): Command {

@@ -77,7 +77,9 @@ export class Source {
     // Other reads end with the process: part of an answer would look like all of it.
     const log = this.#log(!follow);
     const options = {
-      ...{ ...this.#definitions, log, follow },
+      ...this.#definitions,
+      log,
+      follow,
       ...(follow && { signal: this.#terminal.signal }),
       ...(from !== undefined && { from }),
     };

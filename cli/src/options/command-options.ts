@@ -17,3 +17,9 @@ function parseCount(text: string): number {
   if (!/^\d+$/.test(text)) throw new InvalidArgumentError('It must be a whole number.');
   return Number(text);
 }
+
+/** The examples at the end of a command's help: what each does, and the command line. */
+export function examples(all: Readonly<Record<string, string>>): string {
+  const lines = Object.entries(all).map(([what, command]) => `  # ${what}\n  ${command}`);
+  return `\nExamples:\n${lines.join('\n\n')}`;
+}

@@ -9,9 +9,8 @@ import type { AnyChange } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
-import { uniqueViolation } from '../../txn/writes/unique-violation-error.js';
 import { chargeWrite } from '../../txn/writes/write-context.js';
-import { deleteRows } from '../../txn/writes/write-row.js';
+import { deleteRows, uniqueViolation } from '../../txn/writes/write-row.js';
 import { isExpired } from './expired-changes.js';
 import { deletedByExpiry, isOrphan, type DeletionParts } from './expired-rows.js';
 

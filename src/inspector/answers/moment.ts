@@ -38,7 +38,8 @@ export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
   const { tables } = source.stats();
   return readAt(source, offset, (moment) => ({
     ...boundsOf(source),
-    ...{ offset, schemaId: schemaId(tables) },
+    offset,
+    schemaId: schemaId(tables),
     ...(offset >= source.floor && { batch: batchLine(source.batch(offset)) }),
     sizes: sizesIn(moment, Object.keys(tables)),
   }));

@@ -27,11 +27,19 @@ export function placeIn(hash: string): Place {
   const count = (name: string): number | undefined => (/^\d+$/.test(text(name)) ? Number(text(name)) : undefined);
   const view = (['query', 'sql', 'log', 'activity'] as const).find((name) => name === text('view')) ?? 'table';
   return {
-    ...{ view, name: text('name'), at: count('at') },
-    ...{ where: text('where'), index: text('index'), sort: text('sort'), reverse: text('reverse') !== '' },
+    view,
+    name: text('name'),
+    at: count('at'),
+    where: text('where'),
+    index: text('index'),
+    sort: text('sort'),
+    reverse: text('reverse') !== '',
     sql: text('sql'),
-    ...{ table: text('table'), actor: text('actor'), event: text('event') },
-    ...{ row: text('row'), batch: count('batch') },
+    table: text('table'),
+    actor: text('actor'),
+    event: text('event'),
+    row: text('row'),
+    batch: count('batch'),
   };
 }
 

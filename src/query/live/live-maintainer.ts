@@ -130,7 +130,7 @@ class LiveMaintainer implements Maintainer {
 }
 
 function notifyAll(result: LiveResult): void {
-  for (const observer of [...result.observers])
+  for (const observer of Array.from(result.observers))
     if (result.observers.has(observer)) notify(observer, result, result.offset);
 }
 

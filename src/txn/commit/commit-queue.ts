@@ -25,8 +25,7 @@ import {
 import { CommitCounts, type Committer } from './committer.js';
 import { encodeBatch } from './encode-batch.js';
 import type { LogSharing } from './log-sharing.js';
-import type { PendingBatch as Pending } from './pending-batch.js';
-import { rejectWaiters, type Waiter } from './waiter.js';
+import { rejectWaiters, type PendingBatch as Pending, type Waiter } from './pending-batch.js';
 
 export interface CommitQueueParts {
   /** The durable log. */

@@ -11,9 +11,8 @@ import { checkOutput } from '../../codecs/standard-schema/run-schema.js';
 import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
-import { uniqueViolation } from './unique-violation-error.js';
 import type { WriteContext } from './write-context.js';
-import { deleteRows, removeRow, writeRow } from './write-row.js';
+import { deleteRows, removeRow, uniqueViolation, writeRow } from './write-row.js';
 
 /** The key of a method for `memoir import`, whose rows may refer to each other in a cycle. */
 const DEFER_CONSTRAINTS = Symbol.for('memoir.deferConstraints');

@@ -1,10 +1,10 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { equalFields } from '../../codecs/values/equality.js';
-import { freezePlain } from '../../codecs/values/plain-data.js';
+import { cloneData, freezePlain } from '../../codecs/values/plain-data.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
+import { MemoirError, show } from '../../platform/errors.js';
 import type { TableState } from '../../projections/tables/table-state.js';
-import { uniqueViolation } from './unique-violation-error.js';
 import { chargeWrite, type WriteContext } from './write-context.js';
 
 /**
@@ -44,4 +44,14 @@ export function deleteRows(tx: WriteContext, table: TableState, keys: readonly K
 export function removeRow(tx: WriteContext, table: TableState, slot: number): void {
   chargeWrite(tx, table, slot, undefined);
   tx.engine.remove(table, slot);
+}
+
+/** The error for a row whose key in an index is taken by another row. */
+export function uniqueViolation({ name }: { readonly name: string }, index: string, key: Key, row: Row): MemoirError {
+  return new MemoirError(
+    'UniqueViolation',
+    `${name} already has a row with ${index} ${key.map(show).join(', ')}: ${show(row)}. ` +
+      'Update that row, or use another key',
+    { table: name, index, key: cloneData(key), row: cloneData(row) },
+  );
 }
