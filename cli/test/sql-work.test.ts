@@ -1,7 +1,9 @@
 import * as t from 'io-ts';
-import { table } from 'memoir';
+import { createStore, describeSchema, table } from 'memoir';
 import { describe, expect, it } from 'vitest';
 
+import { parseSchema } from '../src/data/schema.js';
+import { prepare } from '../src/sql/prepare.js';
 import { sqlOn } from './support/shop-store.js';
 
 const SIZE = 3000;
@@ -75,5 +77,21 @@ describe('the work of SQL', () => {
     expect(await plain(`select '${'a'.repeat(500)}' like '${'%a'.repeat(100)}b'`, 10_000)).toEqual([[false]]);
     const wide = `select ${'1, '.repeat(999)} a.id from issues a, issues b order by a.id`;
     await expect(plain(wide)).rejects.toThrow('values in memory: add LIMIT');
+  });
+});
+
+describe("SQL on the views of a program's own copy of memoir", () => {
+  const tables = { people: table(Person, { primaryKey: 'id', indexes: { byName: ['name'] } }) };
+
+  it('marks its ranges with a symbol that all copies have', () => {
+    const people = createStore({ tables });
+    people.transact((tx) => [1, 2].forEach((id) => tx.people.insert({ id, name: 'a' })));
+    const range = { gt: ['a', 1], [Symbol.for('memoir.withPrimaryKey')]: true };
+    expect([...people.now().people.scan('byName', range as never)]).toEqual([{ id: 2, name: 'a' }]);
+  });
+
+  it('says what to do if that copy has no planner', async () => {
+    const prepared = await prepare('select * from people', parseSchema(describeSchema({ tables })).tables);
+    expect(() => prepared.rows({ people: { size: 0 } })).toThrow('too old for SQL: leave out --definitions');
   });
 });

@@ -5,8 +5,11 @@ import type { TableIndex } from '../indexes/table-index.js';
 import type { TableState } from '../tables/table-state.js';
 import type { ReadContext } from './read-context.js';
 
-/** Marks a range whose bounds may continue with the primary key, as the entries of an index do. */
-export const WITH_PRIMARY_KEY = Symbol('with primary key');
+/**
+ * Marks a range whose bounds may continue with the primary key, as the entries of an index do. It is registered,
+ * because the command line plans reads on the views of a program's own copy of memoir.
+ */
+export const WITH_PRIMARY_KEY = Symbol.for('memoir.withPrimaryKey');
 
 /** What a planner needs to know about a table of a view. The numbers are estimates: no result may depend on them. */
 export interface TableStatistics {

@@ -8,6 +8,7 @@ import { SelectWriter, type RandomSelect } from './random-select.js';
 import { forSqlite, randomTables } from './random-tables.js';
 import { openSqlite } from './sqlite.js';
 
+const STORES = runs(1000);
 const STATEMENTS_PER_STORE = 40;
 
 beforeAll(() => openSqlite().close(), 900_000);
@@ -22,11 +23,10 @@ function comparable(rows: Iterable<readonly unknown[]>, by: RandomSelect['compar
   return by === 'count' ? lines.length : by === 'rows' ? lines.sort() : lines;
 }
 
-it(`gives the answers of SQLite to random statements (seed ${randomSeed})`, async () => {
+it(`gives the answers of SQLite to random statements (seed ${randomSeed})`, { timeout: 3000 * STORES }, async () => {
   const random = new TestRandom(randomSeed);
-  const stores = runs(1000);
   let withRows = 0;
-  for (let i = 0; i < stores; i++) {
+  for (let i = 0; i < STORES; i++) {
     const sqlite = openSqlite();
     onTestFinished(() => sqlite.close());
     const { view, schema } = randomTables(random, sqlite);
@@ -40,5 +40,5 @@ it(`gives the answers of SQLite to random statements (seed ${randomSeed})`, asyn
       if (expected.length > 0) withRows++;
     }
   }
-  expect(withRows / (stores * STATEMENTS_PER_STORE)).toBeGreaterThan(0.4);
+  expect(withRows / (STORES * STATEMENTS_PER_STORE)).toBeGreaterThan(0.4);
 });
