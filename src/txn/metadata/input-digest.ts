@@ -9,6 +9,9 @@ import { MemoirError, show } from '../../platform/errors.js';
 /** The property of a batch's `meta` that identifies the input of its transaction. */
 const NAME = 'inputDigest';
 
+/** Shared, since allocating it takes longer than encoding a small input. Cleared after use: inputs can be personal. */
+const buffer = new Uint8Array(256);
+
 /**
  * Adds a digest of a transaction's input to its `meta`. It has 16 bits: enough to notice an id that is used for
  * something else, and too few to find out from the log what the input was.
@@ -16,13 +19,14 @@ const NAME = 'inputDigest';
  * @throws `OptionInvalid` if the input is not plain data
  */
 export function withInputDigest(meta: Meta, input: unknown): Meta {
-  const to = new ByteWriter();
+  const to = new ByteWriter(buffer);
   try {
     writeCanonicalUncached(copyPlain(input, 'OptionInvalid'), to);
   } catch (error) {
     throw toMemoirError(error, 'input');
   }
   const digest = crc32c(to.bytes, 0, to.at) & 0xffff;
+  buffer.fill(0);
   return { ...meta, [NAME]: digest.toString(16).padStart(4, '0') };
 }
 
