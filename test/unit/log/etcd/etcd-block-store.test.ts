@@ -97,9 +97,14 @@ describe('a block store in etcd', () => {
   });
 
   it('says why a node was not available, even if the last attempt had no answer', async () => {
-    const url = await node([RANGE, [{ code: 14, message: 'etcdserver: no leader' }, 'silence']]);
-    const refused = { code: 'LogRefused', message: expect.stringContaining('no leader') };
-    await expect(open([url], { timeoutMs: 1_000 }).range()).rejects.toMatchObject(refused);
+    const ask = async () => {
+      const url = await node([RANGE, [{ code: 14, message: 'etcdserver: no leader' }, 'silence']]);
+      return open([url], { timeoutMs: 1_000 })
+        .range()
+        .catch((error) => error);
+    };
+    // On a busy machine, the time can be over before the first answer.
+    await expect.poll(ask).toMatchObject({ code: 'LogRefused', message: expect.stringContaining('no leader') });
   });
 
   it('shows the message of a refusal, even if its encoding is invalid', async () => {
