@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -39,17 +39,24 @@ store.changes({ tables: ['table1'] }).subscribe((batch) => batch.changes[0]?.aft
 `;
 }
 
-/** How many type instantiations a program takes. */
-function instantiations(source: string): number {
+/** What the compiler reports about a program. */
+function compile(source: string, ...flags: string[]) {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'program.ts'), source);
   const config = { extends: join(root, 'tsconfig.json'), include: [], files: [join(folder, 'program.ts')] };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config));
   const tsc = join(root, 'node_modules/typescript/bin/tsc');
-  const report = execFileSync(process.execPath, [tsc, '-p', folder, '--extendedDiagnostics'], { encoding: 'utf8' });
+  const report = spawnSync(process.execPath, [tsc, '-p', folder, ...flags], { encoding: 'utf8' });
   rmSync(folder, { recursive: true, force: true });
-  return Number(/Instantiations:\s+(\d+)/.exec(report)?.[1]);
+  return report;
+}
+
+/** How many type instantiations a program takes. */
+function instantiations(source: string): number {
+  const { status, stdout } = compile(source, '--extendedDiagnostics');
+  expect(status, stdout).toBe(0);
+  return Number(/Instantiations:\s+(\d+)/.exec(stdout)?.[1]);
 }
 
 it('a table with 4 indexes stays within the budget of type instantiations', { timeout: 60_000 }, () => {
@@ -58,4 +65,17 @@ it('a table with 4 indexes stays within the budget of type instantiations', { ti
   console.log(`${Math.round(count)} type instantiations for a table with 4 indexes; ${INSTANTIATIONS_MAX} are allowed`);
   expect(count).toBeGreaterThan(100);
   expect(count).toBeLessThan(INSTANTIATIONS_MAX);
+});
+
+it('a wrong name in a query is an error of one line that names it', { timeout: 60_000 }, () => {
+  const { stdout } = compile(`import { query } from ${JSON.stringify(join(root, 'test/support/queries/tracker.js'))};
+query('issues', { where: { id: 1, stauts: 'open' } });
+query('issues', { where: { points: { gt: 1, below: 3 } } });
+query('issues', { with: { comments: { with: { issue: true, author: true } } } });`);
+  const errors = stdout
+    .trim()
+    .split('\n')
+    .map((line) => line.slice(line.indexOf('error')));
+  expect(errors.map((line) => /'(\w+)' does not exist/.exec(line)?.[1])).toEqual(['stauts', 'below', 'author']);
+  for (const line of errors) expect(line.length).toBeLessThan(450);
 });
