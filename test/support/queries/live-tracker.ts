@@ -56,7 +56,11 @@ export function tracker(size: number, options: Partial<StoreOptions<typeof table
 
 /** The steps of scans and the lookups of keys during some work. */
 export function rowsRead(work: () => unknown): number {
-  const spies = [vi.spyOn(ScanIterator.prototype, 'next'), vi.spyOn(UntypedTableReader.prototype, 'find')];
+  const spies = [
+    vi.spyOn(ScanIterator.prototype, 'next'),
+    vi.spyOn(UntypedTableReader.prototype, 'find'),
+    vi.spyOn(UntypedTableReader.prototype, 'get'),
+  ];
   try {
     work();
     return spies.reduce((sum, spy) => sum + spy.mock.calls.length, 0);
