@@ -26,8 +26,31 @@ export function fromWire(json: unknown): unknown {
   try {
     return plainFromJson(json, new TraversalLimits('RowInvalid', 'RowInvalid', Infinity));
   } catch (error) {
-    throw toMemoirError(error instanceof ValueError ? new ValueError('RowInvalid', error.message) : error, 'the value');
+    if (!(error instanceof ValueError)) throw error;
+    const fault = new ValueError('RowInvalid', error.message);
+    fault.path.push(...(pathOfFault(json, 0) ?? []));
+    throw toMemoirError(fault, 'the value');
   }
+}
+
+const PATH_MAX = 64;
+
+/** Finds the first text or tagged value that cannot be read. */
+function pathOfFault(json: unknown, depth: number): readonly string[] | undefined {
+  const entries = typeof json === 'object' && json !== null ? Object.entries(json) : undefined;
+  if (entries === undefined || (entries.length === 1 && /^\$(?!\$)/.test(entries[0]![0]))) {
+    try {
+      plainFromJson(json);
+      return undefined;
+    } catch {
+      return [];
+    }
+  }
+  for (const [name, inner] of depth < PATH_MAX ? entries : []) {
+    const rest = pathOfFault(inner, depth + 1);
+    if (rest !== undefined) return [name, ...rest];
+  }
+  return undefined;
 }
 
 function convert(value: unknown, limits: TraversalLimits): unknown {

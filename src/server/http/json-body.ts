@@ -16,6 +16,9 @@ export async function readJson(incoming: Incoming, limits: ServerLimits): Promis
   if (body === undefined) throw limitExceeded(limits, 'bodyBytes');
   const json = body instanceof Uint8Array ? parse(body, incoming) : body.parsed;
   if (isDeeper(json, limits.bodyDepth)) throw limitExceeded(limits, 'bodyDepth');
+  // A body that the host has parsed may have come without a length, or compressed.
+  if (!(body instanceof Uint8Array) && new TextEncoder().encode(JSON.stringify(json)).length > limits.bodyBytes)
+    throw limitExceeded(limits, 'bodyBytes');
   return json;
 }
 

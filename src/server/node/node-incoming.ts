@@ -66,7 +66,7 @@ export class NodeIncoming implements Incoming {
         if (!fits) resolve(undefined);
       });
       request.on('end', () => resolve(fits ? buffer.bytes() : undefined));
-      request.on('error', reject);
+      request.on('error', reject).resume();
     });
   }
 
@@ -78,8 +78,7 @@ export class NodeIncoming implements Incoming {
 
 /** The body that a parser before the handler has read: `express.json`, `express.text` or `express.raw`. */
 function earlierBody(body: unknown, bytesMax: number): Awaited<ReturnType<Incoming['readBody']>> {
-  if (typeof body === 'object' && !(body instanceof Uint8Array))
-    return Buffer.byteLength(JSON.stringify(body)) > bytesMax ? undefined : { parsed: body };
+  if (typeof body === 'object' && !(body instanceof Uint8Array)) return { parsed: body };
   const bytes = body instanceof Uint8Array ? body : Buffer.from(typeof body === 'string' ? body : '');
   return bytes.length > bytesMax ? undefined : bytes;
 }

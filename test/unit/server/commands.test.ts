@@ -168,10 +168,20 @@ describe('a command that fails', () => {
     expect(errors).toHaveLength(1);
   });
 
+  it('stays open if the store has no room for its outcome', async () => {
+    const { store, post, errors } = servedBank({}, { limits: { rows: 2 } });
+    store.transact((tx) => ['x', 'y'].map((id) => tx.accounts.insert({ id, owner: 'bob', balance: 0 })));
+    const request = queue(1, [{ name: 'echo', input: 1 }]);
+    expect((await post(request)).body).toMatchObject({ status: 503, code: 'LogRefused' });
+    expect(errors[0]).toMatchObject({ reason: 'QuotaExceeded' });
+    store.transact((tx) => tx.accounts.deleteRange());
+    expect(results(await post(request))).toEqual([1]);
+  });
+
   it('names the field of an invalid input, and does not block its queue', async () => {
-    const bad = [{ id: 'a', amount: '1' }, { id: '\ud800', amount: 1 }, { $date: 'today' }];
+    const bad = [{ id: 'a', amount: '1' }, { id: '\ud800', amount: 1 }, { id: [1, { $date: 'today' }] }];
     const { body } = await servedBank().post(queue(1, [...bad.map((input) => ({ name: 'add', input })), open('a')]));
-    expect(body.outcomes[0]).toMatchObject({ code: 'RowInvalid', path: 'input.amount' });
+    expect(body.outcomes.map(({ path }: any) => path)).toEqual(['input.amount', 'input.id', 'input.id.1', undefined]);
     expect(results({ body })).toEqual(['RowInvalid', 'RowInvalid', 'RowInvalid', undefined]);
   });
 });

@@ -42,6 +42,17 @@ describe('nodeHandler', () => {
     expect(await (await fetch(`${base}/other`)).text()).toBe('other');
   });
 
+  it('applies its limits to a body without a length that Express has parsed', async () => {
+    const handler = nodeHandler(servedBank({ limits: { bodyBytes: 1000 } }).handler);
+    const url = `${await listen(express().use(express.json(), handler))}/commands`;
+    const limitOf = async (text: string) => {
+      const init = { method: 'POST', headers: postRequest('').headers, body: new Blob([text]).stream() };
+      return ((await (await fetch(url, { ...init, duplex: 'half' })).json()) as any).limit.name;
+    };
+    expect(await limitOf(JSON.stringify({ ...echo, input: 'ü'.repeat(500) }))).toBe('bodyBytes');
+    expect(await limitOf('['.repeat(40_000) + ']'.repeat(40_000))).toBe('bodyDepth');
+  });
+
   it('reads a stream only as fast as its client, and ends it when the client goes away', async () => {
     const chunk = 'x'.repeat(2 ** 18);
     const state = { chunks: 0, mostWaiting: 0, hasEnded: false };
