@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 
 import { commandOn, Rejection } from '../../src/fsm.js';
 import { createStore, table } from '../../src/index.js';
-import { serve, sessionTables, type RequestHead, type ServerHandler } from '../../src/server.js';
+import { serve, sessionTables, type CommandsResponse, type RequestHead, type ServerHandler } from '../../src/server.js';
 import type { RequestContext } from '../../src/server/request-context.js';
 import type { Route } from '../../src/server/route.js';
 import { serveRoutes } from '../../src/server/serve.js';
@@ -38,10 +38,13 @@ export function postRequest(body: unknown, headers: Record<string, string> = {},
   });
 }
 
+/** The body of an answer, untyped. */
+export const jsonOf = async (response: Response) => JSON.parse(await response.text());
+
 export function poster(handler: ServerHandler) {
   return async (body: unknown, headers?: Record<string, string>) => {
     const response = await handler(postRequest(body, headers));
-    return { status: response.status, headers: response.headers, body: (await response.json()) as any };
+    return { status: response.status, headers: response.headers, body: await jsonOf(response) };
   };
 }
 
@@ -62,8 +65,8 @@ export function queue(from: number, commands: readonly object[], confirmed = 0) 
 }
 
 /** The value or the code of each outcome in an answer. */
-export function results({ body }: { body: any }) {
-  return body.outcomes.map((one: any) => (one.status === 'accepted' ? one.value : one.code));
+export function results({ body }: { body: CommandsResponse }) {
+  return body.outcomes.map((one) => (one.status === 'accepted' ? one.value : one.code));
 }
 
 /** A handler with one route, `GET stream/{name}`, whose body the test provides. */

@@ -9,8 +9,11 @@ import type { RequestContext } from '../request-context.js';
 const FORWARDED = 'memoir-forwarded';
 
 /** Headers of one connection (RFC 9110, section 7.6.1), of the body's encoding, and of the check of origins. */
-const NOT_FORWARDED =
-  /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade|expect|host|content-.*|accept-encoding|origin|sec-fetch-.*)$/;
+const NOT_FORWARDED = [
+  /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade|expect|host)$/,
+  /^(content-.*|accept-encoding)$/,
+  /^(origin|sec-fetch-.*)$/,
+];
 
 const RETURNED = ['content-type', 'retry-after', 'www-authenticate'];
 
@@ -25,7 +28,9 @@ export async function askWriter(
   const base = context.incoming.header(FORWARDED) === undefined ? forward?.(address) : undefined;
   if (base === undefined) throw 'writer' in served || forward !== undefined ? notWriter(address) : readOnly();
   const url = new URL('commands', String(base).replace(/\/?$/, '/'));
-  const headers = [...context.incoming.head.headers].filter(([name]) => !NOT_FORWARDED.test(name));
+  const headers = [...context.incoming.head.headers].filter(
+    ([name]) => !NOT_FORWARDED.some((pattern) => pattern.test(name)),
+  );
   headers.push(['content-type', 'application/json'], [FORWARDED, '1']);
   try {
     const body = JSON.stringify(json);

@@ -33,7 +33,7 @@ export interface Reply {
   readonly headers: Readonly<Record<string, string>>;
   /** Of a stream, the next chunk is read only when the connection has room for it. */
   readonly body: string | AsyncIterable<Chunk>;
-  /** Formats the last chunk of a stream that ends because it has failed, the login has expired, or the server closes. */
+  /** Formats the last chunk of a stream that ends by an error, an expired login, or the closing of the server. */
   readonly lastChunk?: (problem: Problem) => Chunk;
 }
 

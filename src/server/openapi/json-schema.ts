@@ -19,7 +19,7 @@ interface Converter {
   readonly jsonSchema?: { readonly input: (options: { readonly target: string }) => JsonObject };
 }
 
-/** The same for the input of a command. The schema's own library also knows its defaults, conditions and descriptions. */
+/** The same for the input of a command. The schema's library also knows its defaults and conditions. */
 export function inputSchemaOf(
   { codec, schema }: { readonly codec: Codec; readonly schema?: StandardSchema },
   schemas: Schemas,
@@ -31,7 +31,7 @@ export function inputSchemaOf(
   } catch {
     // A converter throws for what JSON lacks, such as dates.
   }
-  return addSchema(name, own ?? wireSchemaOf(codec), schemas);
+  return own === undefined ? jsonSchemaOf(codec, schemas, name) : addSchema(name, own, schemas);
 }
 
 /** Adds a schema under a free name, and each of its `$defs` beside it. Returns a reference to it. */

@@ -48,7 +48,8 @@ describe('a command with an id', () => {
 
   it('carries dates, bigints, bytes and odd numbers both ways, also when it is repeated', async () => {
     const input = JSON.parse(
-      '[{"$date":5},{"$bigint":"12"},{"$bytes":"AQI"},{"$number":"NaN"},{"$number":"-0"},{"$$x":1},{"__proto__":{"$date":1}}]',
+      '[{"$date":5},{"$bigint":"12"},{"$bytes":"AQI"},{"$number":"NaN"},{"$number":"-0"},' +
+        '{"$$x":1},{"__proto__":{"$date":1}}]',
     );
     const { store, post } = servedBank();
     for (let i = 0; i < 2; i++) expect((await post({ id: '1', name: 'echo', input })).body.value).toEqual(input);
@@ -181,7 +182,12 @@ describe('a command that fails', () => {
   it('names the field of an invalid input, and does not block its queue', async () => {
     const bad = [{ id: 'a', amount: '1' }, { id: '\ud800', amount: 1 }, { id: [1, { $date: 'today' }] }];
     const { body } = await servedBank().post(queue(1, [...bad.map((input) => ({ name: 'add', input })), open('a')]));
-    expect(body.outcomes.map(({ path }: any) => path)).toEqual(['input.amount', 'input.id', 'input.id.1', undefined]);
+    expect(body.outcomes.map(({ path }: { path?: string }) => path)).toEqual([
+      'input.amount',
+      'input.id',
+      'input.id.1',
+      undefined,
+    ]);
     expect(results({ body })).toEqual(['RowInvalid', 'RowInvalid', 'RowInvalid', undefined]);
   });
 });
@@ -190,8 +196,8 @@ describe('versions of commands', () => {
   const greet = command(z.object({ names: z.array(z.string()) }), (_tx, { names }) => names, {
     version: 4,
     upcasts: {
-      2: { codec: z.object({ name: z.string().default('you') }), to: (old: any) => ({ first: old.name }) },
-      3: { codec: z.object({ first: z.string() }), to: (old: any) => ({ names: [old.first] }) },
+      2: { codec: z.object({ name: z.string().default('you') }), to: (old: { name: string }) => ({ first: old.name }) },
+      3: { codec: z.object({ first: z.string() }), to: (old: { first: string }) => ({ names: [old.first] }) },
     },
   });
 

@@ -61,7 +61,8 @@ describe('a served state machine', () => {
       { name: 'ids' },
       { name: 'double', input: 2 },
     ];
-    const withoutPositions = ({ body }: any) => body.outcomes.map((one: object) => ({ ...one, position: 0 }));
+    const withoutPositions = ({ body }: { body: { outcomes: object[] } }) =>
+      body.outcomes.map((one: object) => ({ ...one, position: 0 }));
     for (const request of [queue(1, list), { commands: list.map((one, i) => ({ id: `${i}`, ...one })) }]) {
       expect(withoutPositions(await post(request))).toEqual(withoutPositions(await store.post(request)));
       await nodes[1]!.restore(nodes[0]!.snapshot().persist());
@@ -110,7 +111,7 @@ describe('a served state machine', () => {
     const info = commandOn(bankTables)(t.null, (_tx, _input, entry) => entry);
     const fsm = createFsm({ tables: servedTables, commands: { ...bankCommands, info } });
     const data = fsm.encode('info', null, { at: 3 });
-    const { value } = fsm.apply({ index: 1, term: 2, data }) as any;
+    const { value } = fsm.apply({ index: 1, term: 2, data }) as { value?: unknown };
     expect([data[0], value]).toStrictEqual([1, { index: 1, term: 2, at: 3 }]);
     expect(fsm.apply({ index: 2, term: 2, data: fsm.encode('open', 'a') })).toMatchObject({ code: 'UserMissing' });
   });

@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { nodeHandler } from '../../../src/server-node.js';
 import type { RequestHead } from '../../../src/server.js';
 import { listen } from '../../support/listen.js';
-import { postRequest, servedBank, servedStream } from '../../support/served-bank.js';
+import { jsonOf, postRequest, servedBank, servedStream } from '../../support/served-bank.js';
 
 const echo = { id: '1', name: 'echo', input: ['grüß', { $date: 5 }] };
 
@@ -47,7 +47,7 @@ describe('nodeHandler', () => {
     const url = `${await listen(express().use(express.json(), handler))}/commands`;
     const limitOf = async (text: string) => {
       const init = { method: 'POST', headers: postRequest('').headers, body: new Blob([text]).stream() };
-      return ((await (await fetch(url, { ...init, duplex: 'half' })).json()) as any).limit.name;
+      return (await jsonOf(await fetch(url, { ...init, duplex: 'half' }))).limit.name;
     };
     expect(await limitOf(JSON.stringify({ ...echo, input: 'ü'.repeat(500) }))).toBe('bodyBytes');
     expect(await limitOf('['.repeat(40_000) + ']'.repeat(40_000))).toBe('bodyDepth');

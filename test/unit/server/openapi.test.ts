@@ -5,9 +5,9 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { bytes, date } from '../../../src/index.js';
-import { bankCommands, command, servedBank } from '../../support/served-bank.js';
+import { bankCommands, command, jsonOf, servedBank } from '../../support/served-bank.js';
 
-const Tree: t.Type<any> = t.recursion('Tree', () => t.strict({ size: t.Int, children: t.array(Tree) }));
+const Tree: t.Mixed = t.recursion('Tree', () => t.strict({ size: t.Int, children: t.array(Tree) }));
 const Folder = z.object({
   name: z.string().max(3),
   get folders() {
@@ -32,7 +32,7 @@ async function served() {
   };
   const { handler, post } = servedBank({ commands, openApi });
   const request = new Request('http://bank.test/openapi.json', { headers: { authorization: 'Bearer ada' } });
-  return { post, document: (await (await handler(request)).json()) as any };
+  return { post, document: await jsonOf(await handler(request)) };
 }
 
 describe('the OpenAPI document', () => {

@@ -32,9 +32,9 @@ function folder() {
   return dir;
 }
 
-const handlerOf = (store: any, options = {}) =>
-  serve<typeof servedTables>(store, { commands: bankCommands, authenticate, ...options });
-const postTo = (store: any, options = {}) => poster(handlerOf(store, options));
+const handlerOf = (store: object, options = {}) =>
+  serve<typeof servedTables>(store as never, { commands: bankCommands, authenticate, ...options });
+const postTo = (store: object, options = {}) => poster(handlerOf(store, options));
 
 describe('a store in files', () => {
   it.each([
