@@ -63,8 +63,7 @@ export function createQuery(selection: Selection, data: unknown): Query {
     return found.length > limit ? { rows, next: cursorAfter(order, found[limit - 1]) } : { rows };
   }
   selections.set(query, selection);
-  const members = dataMembers(data);
-  return Object.assign(query, members, liveMembers({ key: members.key, selection, observe: resultObserver }), {
+  return Object.assign(query, dataMembers(data), liveMembers({ selection, observe: resultObserver }), {
     page,
     explain: (view: object) => explain(view, selection).join('\n'),
   });

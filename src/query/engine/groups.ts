@@ -82,25 +82,24 @@ export function compileColumn(column: Column | undefined): (row: unknown, run: R
   };
 }
 
-/** The row of a group, from the values of its keys and measures. */
-export function groupRow({ keys, measures }: Grouping, key: readonly unknown[], results: readonly unknown[]): Row {
-  const values = [...key, ...results];
+export function groupRow({ keys, measures }: Grouping, { key, accumulators }: Group): Row {
+  const values = [...key, ...accumulators.map((one) => one.result())];
   return Object.fromEntries([...keys, ...measures].map(({ name }, i) => [name, values[i]]));
 }
 
-interface Group {
+export interface Group {
   readonly key: readonly unknown[];
   readonly accumulators: readonly Accumulator[];
 }
 
-/** Compiles the rows of the groups of the rows that `find` returns, in any order and without `having`. */
-export function compileGroups(grouping: Grouping, find: FindRows): (run: Run, lookup?: Key) => Row[] {
+/** Compiles the groups of the rows that `find` returns, in any order and without `having`. */
+export function compileGroups(grouping: Grouping, find: FindRows, create = accumulator): (run: Run, lookup?: Key) => Group[] {
   const keys = grouping.keys.map(({ column }) => compileColumn(column));
   const measured = grouping.measures.map(({ column }) => compileColumn(column));
   return (run, lookup) => {
     const groups: Group[] = [];
     const add = (row?: Row): Group => {
-      const accumulators = grouping.measures.map(({ kind }) => accumulator(kind));
+      const accumulators = grouping.measures.map(({ kind }) => create(kind));
       return groups[groups.push({ key: keys.map((read) => read(row, run)), accumulators }) - 1]!;
     };
     // A map for each key, whose values are the maps of the next key, or groups.
@@ -116,12 +115,6 @@ export function compileGroups(grouping: Grouping, find: FindRows): (run: Run, lo
       const { accumulators } = node as Group;
       for (let i = 0; i < measured.length; i++) accumulators[i]!.add(measured[i]!(row, run), 1);
     });
-    return groups.map(({ key, accumulators }) =>
-      groupRow(
-        grouping,
-        key,
-        accumulators.map((one) => one.result()),
-      ),
-    );
+    return groups;
   };
 }

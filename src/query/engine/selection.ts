@@ -3,7 +3,7 @@ import type { Key } from '../../codecs/keys/key.js';
 import { getOwn, setOwn } from '../../codecs/values/plain-data.js';
 import type { Selection } from '../checked-query.js';
 import { compileCondition } from './condition.js';
-import { compileGroups } from './groups.js';
+import { compileGroups, groupRow } from './groups.js';
 import type { Read } from './plan-types.js';
 import { compileRead, type FindRows } from './read.js';
 import { compileLink, type Run } from './run.js';
@@ -23,7 +23,7 @@ export function compileRows(selection: Selection): FindRows {
   const [groupsOf, having] = [compileGroups(group, find), compileCondition(group.having)];
   const [compare, isAfter] = [compileOrder(order), compileAfter(order)];
   return (run, key, after, limit = selection.limit) => {
-    const groups = groupsOf(run, key);
+    const groups = groupsOf(run, key).map((one) => groupRow(group, one));
     const kept = groups.filter((row) => having(row) && (after === undefined || isAfter(row, after)));
     return firstRows(kept, compare, limit);
   };

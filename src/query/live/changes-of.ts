@@ -29,7 +29,7 @@ export function changesOf<R, V>(query: Query<readonly R[], V>): (view: V) => Res
   const observe: Subject['observe'] = (sink, equal) =>
     equal === equalPlain ? changesObserver(sink) : refuse('cannot be combined with equal: no change may be left out');
   const run = (): never => refuse('must be passed to store.live itself');
-  return Object.assign(run, liveMembers({ key: query.key, selection, observe }));
+  return Object.assign(run, liveMembers({ selection, observe }));
 }
 
 function refuse(problem: string): never {

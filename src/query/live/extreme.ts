@@ -1,3 +1,4 @@
+import type { Accumulator } from '../engine/groups.js';
 import { compareValues, type Comparator } from '../engine/values.js';
 import { positionOf } from './sorted.js';
 
@@ -8,7 +9,7 @@ const GROWTH = 4;
 const descending: Comparator = (a, b) => compareValues(b, a);
 
 /** The minimum or maximum of a group whose rows come and go. It counts only the values that are next in line. */
-export class Extreme {
+export class Extreme implements Accumulator {
   readonly #compare: Comparator;
   /** The best different values in order, and how many rows have each. */
   #values: unknown[] = [];

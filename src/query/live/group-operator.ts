@@ -1,10 +1,10 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { protect } from '../../codecs/values/protect.js';
-import type { Column, Condition, Grouping, Selection, Value } from '../checked-query.js';
+import type { Column, Condition, Grouping, MeasureKind, Selection, Value } from '../checked-query.js';
 import { compileCondition } from '../engine/condition.js';
-import { accumulator, compileColumn, groupRow, type Accumulator } from '../engine/groups.js';
-import { compileRead, type FindRows } from '../engine/read.js';
+import { accumulator, compileColumn, compileGroups, groupRow, type Accumulator, type Group } from '../engine/groups.js';
+import { compileRead } from '../engine/read.js';
 import type { Run } from '../engine/run.js';
 import { idOfAll } from '../engine/values.js';
 import { Extreme } from './extreme.js';
@@ -13,17 +13,15 @@ import { insertSorted, removeSorted } from './sorted.js';
 import type { Step } from './step.js';
 import type { Scope } from './tracker.js';
 
-interface Group {
+/** Its last accumulator counts its rows. */
+interface LiveGroup extends Group {
   readonly id: unknown;
-  readonly keys: readonly unknown[];
-  readonly measures: readonly Accumulator[];
-  rows: number;
   /** Undefined while `having` or the cursor excludes the group. */
   item: Item | undefined;
 }
 
 interface GroupWindow extends Window {
-  readonly groups: Map<unknown, Group>;
+  readonly groups: Map<unknown, LiveGroup>;
 }
 
 type Reader = (row: Row, run: Run) => unknown;
@@ -35,7 +33,8 @@ export class GroupOperator extends Operator<GroupWindow> {
   readonly #keys: readonly Reader[];
   readonly #measures: readonly Reader[];
   readonly #having: (row: Row) => boolean;
-  readonly #find: FindRows;
+  readonly #kinds: readonly MeasureKind[];
+  readonly #readGroups: ReturnType<typeof compileGroups>;
 
   constructor(scope: Scope, selection: Selection, run: Run) {
     const { table, key, where, group } = selection;
@@ -49,19 +48,21 @@ export class GroupOperator extends Operator<GroupWindow> {
     this.identity = keys.map(({ name }) => name);
     this.#grouping = group!;
     this.#keys = keys.map(({ column }) => compileColumn(column));
-    this.#measures = measures.map(({ column }) => compileColumn(column));
+    const counted: Grouping['measures'] = [...measures, { name: '', kind: 'count' }];
+    this.#kinds = counted.map(({ kind }) => kind);
+    this.#measures = counted.map(({ column }) => compileColumn(column));
     this.#having = compileCondition(having);
-    this.#find = compileRead({ table, key, where });
+    this.#readGroups = compileGroups({ keys, measures: counted, having }, compileRead({ table, key, where }), reversible);
   }
 
   update(step: Step): Iterable<Window> {
     const changes = this.tracker.take(step);
     if (changes.size === 0) return [];
-    const changed = new Map<GroupWindow, Set<Group>>();
+    const changed = new Map<GroupWindow, Set<LiveGroup>>();
     const apply = (row: Row | undefined, run: Run, sign: 1 | -1): void => {
       const window = this.windowOf(row, run);
       if (window === undefined) return;
-      changed.set(window, (changed.get(window) ?? new Set<Group>()).add(this.#add(window, row!, run, sign)));
+      changed.set(window, (changed.get(window) ?? new Set<LiveGroup>()).add(this.#add(window, row!, run, sign)));
     };
     for (const { before, after } of changes.values()) {
       apply(before, step.before, -1);
@@ -75,10 +76,9 @@ export class GroupOperator extends Operator<GroupWindow> {
   }
 
   protected read(empty: Window, run: Run): GroupWindow {
-    const window = Object.assign(empty, { groups: new Map<unknown, Group>() });
-    if (this.#keys.length === 0) this.#groupOf(window, []);
-    for (const row of this.#find(run, window.key)) this.#add(window, row, run, 1);
-    this.#publish(window, window.groups.values());
+    const groups = this.#readGroups(run, empty.key).map(liveGroup);
+    const window = Object.assign(empty, { groups: new Map(groups.map((group) => [group.id, group])) });
+    this.#publish(window, groups);
     return window;
   }
 
@@ -86,61 +86,46 @@ export class GroupOperator extends Operator<GroupWindow> {
     // Groups have no related rows.
   }
 
-  #add(window: GroupWindow, row: Row, run: Run, sign: 1 | -1): Group {
-    const group = this.#groupOf(window, this.#keysOf(row, run));
-    group.rows += sign;
-    for (let i = 0; i < this.#measures.length; i++) group.measures[i]!.add(this.#measures[i]!(row, run), sign);
+  #add({ groups }: GroupWindow, row: Row, run: Run, sign: 1 | -1): LiveGroup {
+    const key = this.#keyOf(row, run);
+    const group = groups.get(idOfAll(key)) ?? liveGroup({ key, accumulators: this.#kinds.map(reversible) });
+    groups.set(group.id, group);
+    group.accumulators.forEach((one, i) => one.add(this.#measures[i]!(row, run), sign));
     return group;
   }
 
-  #keysOf(row: Row, run: Run): readonly unknown[] {
+  #keyOf(row: Row, run: Run): readonly unknown[] {
     return this.#keys.map((read) => read(row, run));
   }
 
-  #groupOf({ groups }: GroupWindow, keys: readonly unknown[]): Group {
-    const id = idOfAll(keys);
-    let group = groups.get(id);
-    if (group === undefined) {
-      const measures = this.#grouping.measures.map(({ kind }) =>
-        kind === 'min' || kind === 'max' ? new Extreme(kind) : accumulator(kind),
-      );
-      groups.set(id, (group = { id, keys, measures, rows: 0, item: undefined }));
-    }
-    return group;
-  }
-
   /** Reads the rows of the groups whose minimum or maximum is no longer known, all in one pass. */
-  #refillExtremes({ key }: GroupWindow, changed: Iterable<Group>, run: Run): void {
-    const drained = [...changed].filter(({ measures }) => measures.some(isDrained));
+  #refillExtremes({ key }: GroupWindow, changed: Iterable<LiveGroup>, run: Run): void {
+    const drained = [...changed].filter(({ accumulators }) => accumulators.some(isDrained));
     if (drained.length === 0) return;
     const { table, where, key: fields } = this.selection;
     const narrowed = this.#grouping.keys.flatMap(({ column }, i) =>
       isAmong(
         column,
-        drained.map(({ keys }) => keys[i]),
+        drained.map((group) => group.key[i]),
       ),
     );
     const read = compileRead({ table, key: fields, where: { kind: 'and', of: [where, ...narrowed] } });
     const rowsById = new Map(drained.map(({ id }): [unknown, Row[]] => [id, []]));
-    for (const row of read(run, key)) rowsById.get(idOfAll(this.#keysOf(row, run)))?.push(row);
-    for (const { id, measures } of drained) {
-      for (const [i, measure] of measures.entries())
+    for (const row of read(run, key)) rowsById.get(idOfAll(this.#keyOf(row, run)))?.push(row);
+    for (const { id, accumulators } of drained) {
+      for (const [i, measure] of accumulators.entries())
         if (isDrained(measure)) measure.refill(rowsById.get(id)!.map((row) => this.#measures[i]!(row, run)));
     }
   }
 
   /** Replaces the items of changed groups. */
-  #publish(window: GroupWindow, changed: Iterable<Group>): void {
+  #publish(window: GroupWindow, changed: Iterable<LiveGroup>): void {
     const [removed, added]: [Item[], Item[]] = [[], []];
     for (const group of changed) {
-      const { id, keys, measures, item } = group;
-      const exists = group.rows > 0 || keys.length === 0;
+      const { id, key, accumulators, item } = group;
+      const exists = accumulators.at(-1)!.result() !== 0 || key.length === 0;
       if (!exists) window.groups.delete(id);
-      const row = groupRow(
-        this.#grouping,
-        keys,
-        measures.map((measure) => measure.result()),
-      );
+      const row = groupRow(this.#grouping, group);
       if (exists && equalPlain(item?.row, row)) continue;
       const isShown = exists && this.#having(row) && this.isOnPage(row);
       group.item = isShown ? { id, row, value: this.scope.development ? protect(row) : Object.freeze(row) } : undefined;
@@ -149,6 +134,15 @@ export class GroupOperator extends Operator<GroupWindow> {
     }
     window.items = insertSorted(removeSorted(window.items, removed, this.compare), added, this.compare);
   }
+}
+
+function liveGroup({ key, accumulators }: Group): LiveGroup {
+  return { id: idOfAll(key), key, accumulators, item: undefined };
+}
+
+/** An accumulator from which values can be removed again. */
+function reversible(kind: MeasureKind): Accumulator {
+  return kind === 'min' || kind === 'max' ? new Extreme(kind) : accumulator(kind);
 }
 
 function isDrained(measure: Accumulator): measure is Extreme {

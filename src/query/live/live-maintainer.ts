@@ -1,3 +1,4 @@
+import { plainToJson } from '../../codecs/values/plain-json.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { SafeSink } from '../../log/streams/safe-sink.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -14,8 +15,6 @@ const SUBJECT = Symbol('memoir.subject');
 
 /** What is kept up to date for a query, and what its subscribers get. */
 export interface Subject {
-  /** Queries with equal keys share one result. */
-  readonly key: string;
   readonly selection: Selection;
   readonly observe: (sink: SafeSink<Stamped<unknown>>, equal: Equality<never>) => Observer;
 }
@@ -34,7 +33,7 @@ class LiveMaintainer implements Maintainer {
   readonly #surroundings: Surroundings;
   readonly #results = new Set<LiveResult>();
   /** The result that a new subscriber can share, by key. */
-  readonly #shared = new Map<string, LiveResult>();
+  readonly #shared = new Map<unknown, LiveResult>();
   #created = 0;
   /** The batch that was delivered last, and the results that it may change. */
   #offset = 0;
@@ -51,9 +50,10 @@ class LiveMaintainer implements Maintainer {
   }
 
   subscribe(query: object, sink: SafeSink<Stamped<unknown>>, equal: Equality<never>): () => void {
-    const { key, selection, observe } = (query as { readonly [SUBJECT]: Subject })[SUBJECT];
+    const { selection, observe } = (query as { readonly [SUBJECT]: Subject })[SUBJECT];
     const observer = observe(sink, equal);
     const { head } = this.#host.log;
+    const key = keyOf(selection);
     const known = this.#shared.get(key);
     // A result lags while a subscriber writes. The new subscriber must see that write.
     const isCurrent = known !== undefined && Math.max(known.offset, this.#offset) === head;
@@ -127,6 +127,12 @@ class LiveMaintainer implements Maintainer {
     this.#results.delete(result);
     if (this.#shared.get(result.key) === result) this.#shared.delete(result.key);
   }
+}
+
+/** Queries with equal keys share one result. The text of a custom test does not say what it does. */
+function keyOf(selection: Selection): unknown {
+  const text = plainToJson(selection);
+  return text.includes('"kind":"custom"') ? selection : text;
 }
 
 function notifyAll(result: LiveResult): void {

@@ -37,7 +37,7 @@ export class LiveResult {
 
   /** @param order the place of this result among those that one batch changes */
   constructor(
-    readonly key: string,
+    readonly key: unknown,
     readonly selection: Selection,
     readonly order: number,
   ) {}

@@ -5,7 +5,8 @@ import { take } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { expectNoErrors, resultsOf, valuesOf } from '../../../support/live-results.js';
-import { board, query, teams, tracker } from '../../../support/queries/live-tracker.js';
+import { board, query, tables, teams, tracker } from '../../../support/queries/live-tracker.js';
+import { TestRandom } from '../../../support/test-random.js';
 
 afterEach(expectNoErrors);
 
@@ -58,6 +59,33 @@ describe('a live query that is data', () => {
     expect(results.map(({ length }) => length)).toEqual([1, 1]);
   });
 
+  it('shares no result with a query that has the same data and another meaning', () => {
+    const store = tracker(20);
+    const owners = (on: Record<string, string>) =>
+      queryOn(tables, { relations: { issues: { owner: { table: 'users', on, one: true } } } })('issues', {
+        groupBy: { team: 'owner.team' },
+      });
+    const results = [{ assignee: 'id' }, { points: 'id' }].map((on) => resultsOf(store.live(owners(on as never))));
+    expect(results).toEqual([[[{ team: 'team 0' }, { team: 'team 1' }]], [[{ team: 'team 1' }]]]);
+  });
+
+  it('finds the next minimum and maximum of groups with many values, also of rows without a partner', () => {
+    const [store, random] = [tracker(200), new TestRandom(1)];
+    const measures = { low: { min: 'rank' }, top: { max: 'rank' } } as const;
+    const ranges = query('issues', { groupBy: { team: 'assignee.team' }, measures });
+    const results = resultsOf(store.live(ranges));
+    store.transact((tx) => tx.users.deleteRange({ lt: [6] }));
+    for (let step = 0; step < 150; step++) {
+      store.transact((tx) => {
+        for (const { low, top } of ranges(tx)) {
+          const { id } = tx.issues.first('byRank', { prefix: [true, step % 3 === 0 ? top! : low!] })!;
+          tx.issues.update(id, { rank: low! + random.below(top! - low! + 20) });
+        }
+      });
+      expect(results.at(-1)).toEqual(ranges(store.now()));
+    }
+  });
+
   it('takes large batches', () => {
     const store = tracker(500);
     const all = query('issues', { orderBy: { rank: 'asc' }, with: { assignee: true } });
@@ -70,11 +98,11 @@ describe('a live query that is data', () => {
   });
 
   it('gives each subscriber a list of its own, and protects the rows in development', () => {
-    const tables = { days: table(t.strict({ id: t.number, at: date }), { primaryKey: 'id' }) };
-    const store = createStore({ tables });
+    const calendar = { days: table(t.strict({ id: t.number, at: date }), { primaryKey: 'id' }) };
+    const store = createStore({ tables: calendar });
     const put = (id: number) => store.transact((tx) => tx.days.put({ id, at: new Date(id) }));
     [1, 3].forEach(put);
-    const days = queryOn(tables)('days', { orderBy: { at: 'asc' }, select: ['id', 'at'] });
+    const days = queryOn(calendar)('days', { orderBy: { at: 'asc' }, select: ['id', 'at'] });
     const [first, second] = [valuesOf(store.live(days)), valuesOf(store.live(days))];
     expect(Object.isFrozen(first[0]![0])).toBe(true);
     (first[0] as { id: number; at: Date }[]).pop()!.at.setTime(0);

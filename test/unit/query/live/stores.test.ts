@@ -118,6 +118,33 @@ describe('a live query that is data', () => {
     expect(results).toEqual([[], teams(store.asOf(1)), teams(store.asOf(2))]);
   });
 
+  it('is read again if a replica erases the states that it has yet to get', async () => {
+    const store = tracker(20);
+    const replica = openReplica({ tables, lineage: store.lineage, onError });
+    replica.apply(store.batch(1));
+    const batches: Parameters<typeof replica.apply>[0][] = [];
+    store.changes().subscribe((batch) => batches.push(structuredClone(batch)));
+    store.transact((tx) => tx.issues.delete(0));
+    store.transact((tx) => tx.issues.update(1, { assignee: 1 }));
+    await store.erase({ table: 'users', key: 1 }, { fields: { team: 'none' } });
+    const results = resultsOf(replica.store.live(teams));
+    replica.store.changes().subscribe(({ offset }) => offset === 2 && batches.slice(1).forEach((one) => replica.apply(one)));
+    replica.apply(batches[0]!);
+    expect(results.slice(2)).toEqual([teams(store.now())]);
+  });
+
+  it('is read again if an erasure makes the past of a projection unreadable', async () => {
+    const sizes = groupBy({ name: 'sizes', of: { users: tables.users }, by: 'team', measures: { users: count() } });
+    const store = createStore({ tables, projections: [sizes], onError });
+    store.transact((tx) => fill(tx, 30));
+    const relations = { users: { size: { table: 'sizes', on: { team: 'team' }, one: true } } } as const;
+    const perSize = queryOn({ ...tables, ...sizes.tables }, { relations })('users', { groupBy: { n: 'size.users' } });
+    const results = resultsOf(store.live(perSize));
+    await store.erase({ table: 'users', key: 2 }, { fields: { team: 'none' } });
+    expect(() => store.asOf(1).sizes).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
+    expect(results).toEqual([[{ n: 1 }, { n: 2 }], [{ n: 1 }]]);
+  });
+
   it('emits each batch of a group that a durable store commits at once, and no pending one', async () => {
     const store = await openStore({ tables, log: new MemoryMedium().plan(), keep: { batches: 1 }, onError });
     await store.transact((tx) => fill(tx, 10));
