@@ -81,9 +81,9 @@ class RowOperator extends Operator<RowWindow> {
       const window = this.windowOf(after, step.after);
       if (window !== undefined && this.isOnPage(after!)) editOf(window).added.push(this.#itemOf(window, after!));
     }
-    const trimmed = [...edits].flatMap(([window, edit]) => this.#edit(window, edit, step.after, left));
+    for (const [window, edit] of edits) this.#edit(window, edit, step.after, left);
     // Last, so that related rows which a new item shares with an old one are not read again.
-    for (const item of [...left.values(), ...trimmed]) this.#releaseRelated(item);
+    for (const { removed } of edits.values()) for (const item of removed) this.#releaseRelated(item);
     return edits.keys();
   }
 
@@ -101,20 +101,22 @@ class RowOperator extends Operator<RowWindow> {
     }
   }
 
-  /** Returns the items for which there is no more room. @param left the items that the batch has removed, by id */
-  #edit(window: RowWindow, { removed, added }: Edit, run: Run, left: ReadonlyMap<unknown, Item>): RowItem[] {
+  /** Adds the items for which there is no more room to `removed`. @param left what the batch has removed, by id */
+  #edit(window: RowWindow, { removed, added }: Edit, run: Run, left: ReadonlyMap<unknown, Item>): void {
     const kept = removeSorted(window.items, removed, this.compare);
     const last = kept.at(-1);
     // Unknown rows may lie between the last item and a row that follows it.
     const known = window.isComplete ? added : added.filter((item) => last && this.compare(item, last) < 0);
     for (const item of known) this.#items.set(item.id, item);
     window.items = insertSorted(kept, known, this.compare);
-    const trimmed = window.items.splice(this.#capacity) as RowItem[];
-    for (const { id } of trimmed) this.#items.delete(id);
-    if (trimmed.length > 0) window.isComplete = false;
+    while (window.items.length > this.#capacity) {
+      const item = window.items.pop() as RowItem;
+      this.#items.delete(item.id);
+      removed.push(item);
+      window.isComplete = false;
+    }
     if (!window.isComplete && window.items.length < this.limit) this.#refill(window, run);
     this.#show(this.limit === Infinity ? known : this.shown(window), run, left);
-    return trimmed;
   }
 
   #refill(window: RowWindow, run: Run): void {
