@@ -93,7 +93,11 @@ export interface Group {
 }
 
 /** Compiles the groups of the rows that `find` returns, in any order and without `having`. */
-export function compileGroups(grouping: Grouping, find: FindRows, create = accumulator): (run: Run, lookup?: Key) => Group[] {
+export function compileGroups(
+  grouping: Grouping,
+  find: FindRows,
+  create = accumulator,
+): (run: Run, lookup?: Key) => Group[] {
   const keys = grouping.keys.map(({ column }) => compileColumn(column));
   const measured = grouping.measures.map(({ column }) => compileColumn(column));
   return (run, lookup) => {

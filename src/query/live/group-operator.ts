@@ -52,7 +52,11 @@ export class GroupOperator extends Operator<GroupWindow> {
     this.#kinds = counted.map(({ kind }) => kind);
     this.#measures = counted.map(({ column }) => compileColumn(column));
     this.#having = compileCondition(having);
-    this.#readGroups = compileGroups({ keys, measures: counted, having }, compileRead({ table, key, where }), reversible);
+    this.#readGroups = compileGroups(
+      { keys, measures: counted, having },
+      compileRead({ table, key, where }),
+      reversible,
+    );
   }
 
   update(step: Step): Iterable<Window> {

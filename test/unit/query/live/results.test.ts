@@ -78,8 +78,8 @@ describe('a live query that is data', () => {
     for (let step = 0; step < 150; step++) {
       store.transact((tx) => {
         for (const { low, top } of ranges(tx)) {
-          const { id } = tx.issues.first('byRank', { prefix: [true, step % 3 === 0 ? top! : low!] })!;
-          tx.issues.update(id, { rank: low! + random.below(top! - low! + 20) });
+          const { id } = tx.issues.first('byRank', { prefix: [true, step % 3 === 0 ? top : low] })!;
+          tx.issues.update(id, { rank: low + random.below(top - low + 20) });
         }
       });
       expect(results.at(-1)).toEqual(ranges(store.now()));

@@ -128,7 +128,9 @@ describe('a live query that is data', () => {
     store.transact((tx) => tx.issues.update(1, { assignee: 1 }));
     await store.erase({ table: 'users', key: 1 }, { fields: { team: 'none' } });
     const results = resultsOf(replica.store.live(teams));
-    replica.store.changes().subscribe(({ offset }) => offset === 2 && batches.slice(1).forEach((one) => replica.apply(one)));
+    replica.store
+      .changes()
+      .subscribe(({ offset }) => offset === 2 && batches.slice(1).forEach((one) => replica.apply(one)));
     replica.apply(batches[0]!);
     expect(results.slice(2)).toEqual([teams(store.now())]);
   });
