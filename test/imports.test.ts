@@ -9,7 +9,7 @@ import { filesIn, root } from './support/repository.js';
 
 /** The layers below the entry `memoir`. Each may import only from those before it. */
 const LAYERS = ['platform', 'codecs', 'log', 'projections', 'txn', 'store', 'features', 'full-store'];
-const OUTER = ['control', 'fp', 'fsm', 'inspector', 'metrics', 'testing'];
+const OUTER = ['control', 'fp', 'fsm', 'inspector', 'metrics', 'server', 'testing'];
 
 /** The problems that oxlint finds in files with the rules of this repository: `path: rule`. */
 function lint(files: Readonly<Record<string, string>>): string[] {
@@ -30,7 +30,7 @@ function lint(files: Readonly<Record<string, string>>): string[] {
 
 it('every folder of src belongs to a layer', () => {
   const folders = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  expect([...LAYERS, 'query', ...OUTER]).toEqual(expect.arrayContaining(folders.map(({ name }) => name)));
+  expect([...LAYERS, 'protocol', 'query', ...OUTER]).toEqual(expect.arrayContaining(folders.map(({ name }) => name)));
 });
 
 it('a folder may import only from lower layers, and outer ones only from the public entry', () => {
@@ -50,6 +50,15 @@ it('queries may import the layers up to the tables, and no store or feature', ()
   const forbidden = ['txn/a', 'store/a', 'features/a', 'full-store/a', 'index'];
   const pathOf = (to: string) => `src/query/imports-${to.replace('/a', '')}.ts`;
   const files = [...allowed, ...forbidden].map((to) => [pathOf(to), `export type { A } from '../${to}.js';\n`]);
+  expect(lint(Object.fromEntries(files))).toEqual(
+    forbidden.map((to) => `${pathOf(to)}: no-restricted-imports`).toSorted(),
+  );
+});
+
+it('the protocol, which clients share with the server, may import neither a store nor the server', () => {
+  const forbidden = ['txn', 'store', 'features', 'full-store', 'server'];
+  const pathOf = (to: string) => `src/protocol/imports-${to}.ts`;
+  const files = ['codecs', 'log', ...forbidden].map((to) => [pathOf(to), `export type { A } from '../${to}/a.js';\n`]);
   expect(lint(Object.fromEntries(files))).toEqual(
     forbidden.map((to) => `${pathOf(to)}: no-restricted-imports`).toSorted(),
   );
