@@ -73,6 +73,7 @@ export function readOnlyStore(store: Store<Tables>, guard: CommandGuard): Readab
     [COMPACT]: { value: store.compact.bind(store) },
     lineage: { get: () => store.lineage, enumerable: true },
     head: { get: () => store.head, enumerable: true },
+    lastErasure: { get: () => store.lastErasure, enumerable: true },
     floor: { get: checked('floor', () => store.floor), enumerable: true },
     retainedFrom: { get: checked('retainedFrom', () => store.retainedFrom), enumerable: true },
   }) as unknown as ReadableStore<Tables>;

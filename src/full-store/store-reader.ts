@@ -18,6 +18,7 @@ import type { View } from '../projections/queries/view-types.js';
 import { takeSnapshot, type Snapshot } from '../features/snapshots/snapshot.js';
 import { CoreReader } from '../store/core-reader.js';
 import type { HistoryRange, RowChange } from '../store/store-types.js';
+import { lastErasure } from '../txn/metadata/erases.js';
 import { checkStore } from './check-store.js';
 import { firstWhere } from '../features/past-states/first-where.js';
 import { readDiff, readRowHistory } from '../store/past-reads.js';
@@ -56,6 +57,10 @@ export class StoreReader<S extends Tables, E extends Events> extends CoreReader<
 
   get retainedFrom(): number {
     return this.#parts.retained.retainedFrom;
+  }
+
+  get lastErasure(): number {
+    return lastErasure(this.#parts);
   }
 
   async waitFor(point: number | Position, options: { readonly signal?: Abort } = {}): Promise<void> {

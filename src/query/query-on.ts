@@ -1,7 +1,9 @@
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
+import { definitionOf } from '../codecs/definitions/table.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { Readers } from '../projections/queries/view-types.js';
-import { catalogOf, lookUp } from './language/catalog.js';
+import { readerOf } from './engine/run.js';
+import { catalogOf, lookUp, type Catalog } from './language/catalog.js';
 import type { OnParam } from './language/check-condition.js';
 import { checkSelection } from './language/check-selection.js';
 import { invalidQuery } from './language/errors.js';
@@ -91,7 +93,30 @@ export function queryOn<S extends Tables, const X extends StatedRelations<S> = R
   options: { readonly relations?: X } = {},
 ): QueryBuilder<S, X> {
   checkOptions('queryOn', options, ['relations']);
-  const catalog = catalogOf(tables, options.relations ?? {});
+  const definitions = entriesOf(tables, 'tables').map(([name]) => [name, definitionOf(name, tables[name]!)] as const);
+  return builderOf(catalogOf(definitions, options.relations ?? {}));
+}
+
+/**
+ * As `queryOn`, for a program that has a store but not its definitions. Queries can name only the given tables.
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { queryOnView } from 'memoir/query';
+ *
+ * const store = createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
+ * const query = store.read((view) => queryOnView(view, ['tasks']));
+ * console.log(store.read(query.parse({ from: 'tasks' }))); // []
+ * ```
+ */
+export function queryOnView(view: object, tables: readonly string[], relations: object = {}): QueryBuilder<Tables> {
+  const definitions = tables.map((name) => [name, readerOf(view, name).statistics.definition] as const);
+  return builderOf(catalogOf(definitions, relations));
+}
+
+function builderOf<S extends Tables, X>(catalog: Catalog): QueryBuilder<S, X> {
   function check(from: unknown, copied: unknown, onParam: OnParam) {
     const table = lookUp(catalog, 'table', from, 'from');
     const selection = checkSelection(table, copied, table.name, onParam);

@@ -34,7 +34,19 @@ export interface Query<A = unknown, V = object> {
 
 const selections = new WeakMap<object, Selection>();
 
-/** The checked form of a query; undefined for any other function. */
+/**
+ * The checked form of a query; undefined for any other function.
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { table } from 'memoir';
+ * import { queryOn, selectionOf } from 'memoir/query';
+ *
+ * const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
+ * console.log(selectionOf(queryOn(tables)('tasks', { limit: 5 }))?.limit); // 5
+ * ```
+ */
 export function selectionOf(query: object): Selection | undefined {
   return selections.get(query);
 }
@@ -46,6 +58,23 @@ export function dataMembers(checked: unknown): Pick<Query, 'data' | 'key' | 'toJ
   return { data, key: plainToJson(data), toJSON: () => data };
 }
 
+/**
+ * Makes a query of a checked form, for example of one that you have changed. It is not checked again.
+ *
+ * @param data what the query shows as its `data`
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { createQuery, queryOn, selectionOf } from 'memoir/query';
+ *
+ * const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
+ * const all = queryOn(tables)('tasks');
+ * const first = createQuery({ ...selectionOf(all)!, limit: 1 }, { ...all.data, limit: 1 });
+ * console.log(createStore({ tables }).read(first)); // []
+ * ```
+ */
 export function createQuery(selection: Selection, data: unknown): Query {
   const { order, limit, one } = selection;
   const [find, resultOf] = [compileRows(selection), compileResult(selection)];

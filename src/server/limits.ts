@@ -14,6 +14,16 @@ export interface ServerLimits {
   readonly requestsPerSecond: number;
   /** The same for commands. Default: 1,000. */
   readonly commandsPerSecond: number;
+  /** The subscriptions of one sync stream. Default: 100. */
+  readonly subscriptionsPerConnection: number;
+  /** The rows in a result with their related rows, or the changes in a history. Default: 50,000. */
+  readonly rowsPerQuery: number;
+  /** The rows that a query reads, of those that the user may see; for a subscription, per batch. Default: 250,000. */
+  readonly workPerQuery: number;
+  /** The milliseconds for which a query runs; for a subscription, per batch. Default: 1,000. */
+  readonly msPerQuery: number;
+  /** The bytes of updates that wait for a client which does not read them. Default: 1 MiB. */
+  readonly bytesWaitingPerConnection: number;
 }
 
 const DEFAULTS: ServerLimits = {
@@ -23,6 +33,11 @@ const DEFAULTS: ServerLimits = {
   connectionsPerUser: 100,
   requestsPerSecond: 200,
   commandsPerSecond: 1000,
+  subscriptionsPerConnection: 100,
+  rowsPerQuery: 50_000,
+  workPerQuery: 250_000,
+  msPerQuery: 1000,
+  bytesWaitingPerConnection: 2 ** 20,
 };
 
 /** @throws `DefinitionInvalid` */

@@ -1,6 +1,7 @@
 import type { Answer, Commands } from '../fsm/types.js';
 import type { EventSchemas, NoEvents, Tables } from '../index.js';
 import type { User } from '../protocol/caller.js';
+import type { AccessOptions } from './access/access-options.js';
 import type { ServerLimits } from './limits.js';
 import type { Authenticate } from './login.js';
 
@@ -26,7 +27,12 @@ export type Propose = (data: Uint8Array) => Answer<unknown> | PromiseLike<Answer
 export type Forward = (address: string | undefined) => string | URL | undefined;
 
 /** Options of `serve`. */
-export interface ServeOptions<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User> {
+export interface ServeOptions<
+  S extends Tables,
+  E extends EventSchemas = NoEvents,
+  U extends User = User,
+  X = unknown,
+> extends AccessOptions<S, E, U, X> {
   readonly authenticate: Authenticate<U>;
   /** What clients can do, as defined with `commandOn`. The store needs the `sessionTables` for them. */
   readonly commands?: Commands<S, E>;
@@ -36,6 +42,11 @@ export interface ServeOptions<S extends Tables, E extends EventSchemas = NoEvent
   readonly forward?: Forward;
   /** Members of the OpenAPI document, such as `info`, `security` and `components.securitySchemes`. */
   readonly openApi?: Readonly<Record<string, unknown>>;
+  /**
+   * Signs the tokens with which clients resume: at least 32 random characters, the same in all processes. Without it,
+   * a client gets its whole state again from another process, and after a restart.
+   */
+  readonly secret?: string | undefined;
   readonly limits?: Partial<ServerLimits>;
   readonly retention?: Partial<CommandRetention>;
   /** The origins of other sites whose pages may send requests, with cookies: `['https://app.example.org']`. */
@@ -54,6 +65,11 @@ export const OPTION_NAMES: readonly string[] = [
   'propose',
   'forward',
   'openApi',
+  'access',
+  'relations',
+  'events',
+  'meta',
+  'secret',
   'limits',
   'retention',
   'origins',

@@ -2,6 +2,7 @@ import { clock } from '../fsm/clock.js';
 import type { User } from '../protocol/caller.js';
 import type { Incoming } from './http/exchange.js';
 import { readJson } from './http/json-body.js';
+import { badRequest, ProblemError } from './http/problems.js';
 import type { ServerLimits } from './limits.js';
 import { loginExpired, type CheckedLogin } from './login.js';
 
@@ -47,6 +48,15 @@ export class RequestContext {
       this.incoming.onDisconnect(() => this.abort());
     }
     return this.#controller.signal;
+  }
+
+  /** Refuses a request that was made for another user than the one who is logged in. */
+  checkUser(id: unknown): void {
+    if (id === undefined) return;
+    if (typeof id !== 'string' && typeof id !== 'number') throw badRequest('user', 'must be the id of a user');
+    if (String(id) === String(this.user.id)) return;
+    const detail = 'the request is that of another user than the one who is logged in';
+    throw new ProblemError(409, { code: 'Conflict', reason: 'UserChanged', detail, path: 'user' });
   }
 
   /** Ends the answer, and tells the client the reason if there is one. */

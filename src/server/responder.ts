@@ -1,7 +1,7 @@
 import type { Problem } from '../protocol/problem.js';
 import type { Incoming, Reply } from './http/exchange.js';
 import { optionsReply, type Origins } from './http/origins.js';
-import { ProblemError, problemOf, problemReply } from './http/problems.js';
+import { closedError, ProblemError, problemOf, problemReply } from './http/problems.js';
 import { checkLogin, type Authenticate } from './login.js';
 import { ReplyStream } from './reply-stream.js';
 import { RequestContext } from './request-context.js';
@@ -93,8 +93,4 @@ export class Responder {
 /** True for the reason of a signal that was aborted without one. */
 function isAbort(reason: unknown): boolean {
   return reason instanceof DOMException && reason.name === 'AbortError';
-}
-
-function closedError(): ProblemError {
-  return new ProblemError(503, { code: 'StoreClosed', detail: 'the server is closing', retryAfter: 1 });
 }

@@ -1,11 +1,20 @@
+import { Policy } from './access/policy.js';
 import { commandsRoute } from './commands/commands-route.js';
 import { openApiRoute } from './openapi/openapi-route.js';
 import type { AnyServeOptions } from './options.js';
+import { historyRoute } from './reads/history-route.js';
+import { changesRoute, eventsRoute } from './reads/log-routes.js';
+import { queryRoute } from './reads/query-route.js';
+import { Turns } from './reads/turns.js';
 import type { Route, ServerParts } from './route.js';
+import { syncRoute } from './sync/sync-route.js';
 
 /** All routes of a handler. @param served the first argument of `serve` */
 export function createRoutes(served: object, parts: ServerParts, options: AnyServeOptions): readonly Route[] {
   const routes: Route[] = [];
   if (options.commands !== undefined) routes.push(commandsRoute(served, parts, options));
+  const reads = { ...parts, policy: new Policy(parts.store, options), turns: new Turns() };
+  routes.push(queryRoute(reads), historyRoute(reads), changesRoute(reads), eventsRoute(reads));
+  routes.push(syncRoute(reads, options.secret));
   return [...routes, openApiRoute(routes, options.openApi)];
 }

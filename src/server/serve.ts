@@ -46,9 +46,9 @@ export interface ServerHandler {
  * console.log(response.status, store.now().notes.get('n1')); // 200 { id: 'n1', by: 'ada' }
  * ```
  */
-export function serve<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User>(
+export function serve<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User, const X = unknown>(
   served: ReadableStore<S, E> | { readonly store: ReadableStore<S, E> },
-  options: ServeOptions<NoInfer<S>, NoInfer<E>, U>,
+  options: ServeOptions<NoInfer<S>, NoInfer<E>, U, X>,
 ): ServerHandler {
   return serveRoutes(served, options, createRoutes);
 }

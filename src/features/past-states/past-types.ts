@@ -43,6 +43,8 @@ export interface PastMethods<S extends Tables, E extends Events> {
    * processes share, whose older batches are read by `follow` and by the methods whose names end with `Async`.
    */
   readonly retainedFrom: number;
+  /** The offset of the newest erasure; 0 if there is none. A copy of an earlier state may hold erased values. */
+  readonly lastErasure: number;
   /**
    * As `asOf`, but rebuilds an old state in time slices, while the store remains in use.
    * @throws (rejects) as `asOf`, and `WaitAborted`

@@ -45,7 +45,20 @@ interface Request {
   readonly visit: ((row: Row) => void) | undefined;
 }
 
-/** Compiles a condition that may ask for related rows. */
+/**
+ * Compiles a condition that may ask for related rows.
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { compileTest, Run } from 'memoir/query';
+ *
+ * const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
+ * const test = compileTest({ kind: 'gt', path: ['id'], value: 3 });
+ * console.log(test({ id: 4 }, new Run(createStore({ tables }).now()))); // true
+ * ```
+ */
 export function compileTest(condition: Condition): Test<Run> {
   return compileCondition(condition, compileHas);
 }

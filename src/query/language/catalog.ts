@@ -1,6 +1,6 @@
 import { checkOptions, invalidDefinition, show } from '../../platform/errors.js';
-import { definitionOf } from '../../codecs/definitions/table.js';
-import type { Tables } from '../../codecs/definitions/table-types.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import type { Table } from '../../codecs/definitions/table-types.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import type { Path } from '../checked-query.js';
 import { invalidQuery } from './errors.js';
@@ -28,10 +28,12 @@ export interface Relation {
   readonly one: boolean;
 }
 
-/** The tables with their fields and relations. @param stated further relations, by table and name */
-export function catalogOf(tables: Tables, stated: unknown): ReadonlyMap<string, TableScope> {
-  const all = entriesOf(tables, 'tables').map(([name]) => {
-    const { shape, primaryKey, references } = definitionOf(name, tables[name]!);
+/** The tables with their fields and relations, by name. */
+export type Catalog = ReadonlyMap<string, TableScope>;
+
+/** @param stated further relations, by table and name */
+export function catalogOf(tables: readonly (readonly [string, TableDefinition])[], stated: unknown): Catalog {
+  const all = tables.map(([name, { shape, primaryKey, references }]) => {
     const named = new Map<string, Shape>();
     collectNamed(shape, named);
     const scope: TableScope = { ...scopeOf([shape], named), name, primaryKey, relations: new Map() };
@@ -39,8 +41,9 @@ export function catalogOf(tables: Tables, stated: unknown): ReadonlyMap<string, 
   });
   const catalog = new Map(all.map(({ scope }) => [scope.name, scope]));
   for (const { scope, references } of all) {
+    // A table and all definitions that a store derives from it have the same list as their primary key.
     const targets = references.map(({ to }) =>
-      to ? all.find((one) => tables[one.scope.name] === to())?.scope : scope,
+      to ? all.find((one) => one.scope.primaryKey === (to() as Table | undefined)?.primaryKey)?.scope : scope,
     );
     references.forEach(({ name, fields }, i) => {
       const target = targets[i];
@@ -61,12 +64,7 @@ export function catalogOf(tables: Tables, stated: unknown): ReadonlyMap<string, 
   return catalog;
 }
 
-function statedRelation(
-  catalog: ReadonlyMap<string, TableScope>,
-  scope: Scope,
-  given: unknown,
-  path: string,
-): Relation {
+function statedRelation(catalog: Catalog, scope: Scope, given: unknown, path: string): Relation {
   checkOptions(path, given, ['table', 'on', 'one']);
   const { table, on, one } = given as Readonly<Record<string, unknown>>;
   const target = lookUp(catalog, 'table', table, `${path}.table`);

@@ -13,7 +13,7 @@ import { describeCommands } from './describe-commands.js';
 import type { Execute } from './executor.js';
 import { machineExecutor } from './machine-executor.js';
 import { askWriter } from './other-writer.js';
-import { readRequest, type CheckedRequest } from './read-request.js';
+import { readRequest } from './read-request.js';
 import { runJobs } from './run-jobs.js';
 import { ServedCommand } from './served-command.js';
 import { StoreExecutor, type WritableStore } from './store-executor.js';
@@ -40,7 +40,7 @@ export function commandsRoute(served: object, parts: ServerParts, options: AnySe
   async function handle(context: RequestContext): Promise<Reply> {
     const json = await context.json();
     const request = readRequest(json, limits);
-    checkUser(request, context);
+    context.checkUser(request.user);
     users.charge(String(context.user.id), 'commandsPerSecond', request.commands.length);
     if (execute === undefined || ('role' in served && served.role === 'reader'))
       return askWriter(served, options.forward, context, json);
@@ -66,12 +66,6 @@ function executorOf(
 }
 
 /** A cookie can change while commands wait, because somebody else logs in. */
-function checkUser({ user }: CheckedRequest, context: RequestContext): void {
-  if (user === undefined || String(user) === String(context.user.id)) return;
-  const detail = 'the commands are those of another user than the one who is logged in';
-  throw new ProblemError(409, { code: 'Conflict', reason: 'UserChanged', detail, path: 'user' });
-}
-
 function singleReply(outcome: CommandOutcome): Reply {
   if (outcome.status === 'accepted') return jsonReply(outcome);
   const { status: _status, message, ...details } = outcome;

@@ -58,6 +58,10 @@ export function limitExceeded(limits: ServerLimits, name: keyof ServerLimits, re
   return new ProblemError(429, { code: 'PendingFull', ...details, retryAfter });
 }
 
+export function closedError(): ProblemError {
+  return new ProblemError(503, { code: 'StoreClosed', detail: 'the server is closing', retryAfter: 1 });
+}
+
 const STATUSES: Partial<Record<ErrorCode, ErrorStatus>> = {
   OptionInvalid: 400,
   KeyInvalid: 400,

@@ -1,0 +1,65 @@
+import type { Position, Tables, View } from '../../index.js';
+import { PastRights } from '../access/past-rights.js';
+import { Rights } from '../access/rights.js';
+import { UserQuery } from '../access/user-query.js';
+import { jsonReply, type Reply } from '../http/exchange.js';
+import { fieldsOf } from '../http/json-body.js';
+import { badRequest } from '../http/problems.js';
+import { refTo } from '../openapi/json-schema.js';
+import type { Route } from '../route.js';
+import { readValue } from './parameters.js';
+import { positionOf, type ReadParts } from './read-parts.js';
+import { jsonOf, objectOf, querySchema, TEXT } from './schemas.js';
+
+const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
+
+/** `POST query`: runs a query on the present state or a past one. */
+export function queryRoute({ store, policy, limits, turns }: ReadParts): Route {
+  return {
+    method: 'POST',
+    path: 'query',
+    async handle(context) {
+      const body = fieldsOf(await context.json(), '', ['query', 'at']);
+      const query = new UserQuery(body.query, new Rights(policy, context.user), limits);
+      if (body.at === undefined) return turns.run(context, () => store.read((view) => answer(query, view)));
+      using past = await store.asOfAsync(readPoint(body.at), { label: 'POST query', signal: context.signal });
+      return await turns.run(context, () =>
+        store.read((present) => answer(query, past, new PastRights(query.rights, present))),
+      );
+    },
+    describe(schemas) {
+      const time = { ...TEXT, format: 'date-time' };
+      const at = { anyOf: [{ type: 'integer' }, refTo('Position'), time, objectOf({ $date: { type: 'number' } })] };
+      const next = { ...TEXT, description: 'If rows follow the limit: the cursor for `after`.' };
+      const result = objectOf({ position: refTo('Position'), result: {}, next }, ['position', 'result']);
+      return {
+        operationId: 'runQuery',
+        summary: 'Runs a query, now or at an offset or time.',
+        requestBody: {
+          required: true,
+          content: jsonOf(objectOf({ query: querySchema(policy, schemas), at }, ['query'])),
+        },
+        responses: { 200: { description: 'The result, and the state that it is of.', content: jsonOf(result) } },
+      };
+    },
+  };
+}
+
+function answer(query: UserQuery, view: View<Tables>, past?: PastRights): Reply {
+  const guarded = query.guarded({ ruleOf: past && ((table) => past.ruleOf(table)) });
+  const { one, limit } = query.selection;
+  const { rows, next } = one || limit === 0 || limit === Infinity ? { rows: guarded(view) } : guarded.page(view);
+  return jsonReply({ position: positionOf(view), result: query.present(rows), next });
+}
+
+function readPoint(json: unknown): number | Date | Position {
+  const point = typeof json === 'string' && TIME.test(json) ? new Date(json) : readValue(json, 'at');
+  if (point instanceof Date && !Number.isNaN(point.getTime())) return point;
+  const { lineage, offset = point } = (point ?? {}) as Partial<Position>;
+  const isOffset = Number.isSafeInteger(offset) && (offset as number) >= 0;
+  if (isOffset && (offset === point || typeof lineage === 'string')) return point as number | Position;
+  throw badRequest(
+    'at',
+    'must be an offset, { lineage, offset }, or a time with its zone such as 2030-01-31T12:00:00Z',
+  );
+}

@@ -1,0 +1,14 @@
+import type { Position } from '../../index.js';
+import type { Policy } from '../access/policy.js';
+import type { ServerParts } from '../route.js';
+import type { Turns } from './turns.js';
+
+/** What the routes for reading share. */
+export interface ReadParts extends ServerParts {
+  readonly policy: Policy;
+  readonly turns: Turns;
+}
+
+export function positionOf({ lineage, offset }: Position): Position {
+  return { lineage, offset };
+}

@@ -1,0 +1,88 @@
+import type { Position } from '../../index.js';
+import type { User } from '../../protocol/caller.js';
+import type { Problem } from '../../protocol/problem.js';
+import type { SyncError, SyncStart } from '../../protocol/sync.js';
+import { NDJSON } from '../reads/stream-formats.js';
+import type { Connection } from './connection.js';
+import { checksumOf, rowsBetween, rowsSinceSettled } from './row-changes.js';
+import type { RowSet } from './row-set.js';
+import { Subscription } from './subscription.js';
+import type { Tokens } from './tokens.js';
+
+/** A subscription of a request, or the reason why its query was refused. */
+export type Slot = Subscription | Problem;
+
+/** An update that lacks only `applied` and the closing brace, after the lines with errors. */
+export type OpenUpdate = string;
+
+/** The connections that have the same subscriptions under the same rules. They all get the same bytes. */
+export class Channel {
+  readonly connections = new Set<Connection>();
+  readonly subscriptions: readonly Subscription[];
+  readonly #slots: readonly Slot[];
+  readonly #sets: readonly RowSet[];
+  readonly #tokens: Tokens;
+  readonly #digest: string;
+
+  constructor(slots: readonly Slot[], tokens: Tokens) {
+    this.subscriptions = slots.filter((slot) => slot instanceof Subscription);
+    this.#slots = slots;
+    this.#sets = this.subscriptions.flatMap(({ rows }) => rows ?? []);
+    this.#tokens = tokens;
+    this.#digest = tokens.digestOf(slots.map((slot) => (slot instanceof Subscription ? slot.query.key : '')));
+  }
+
+  /** Equal for the slots of connections that can share a channel. */
+  static keyOf(slots: readonly Slot[]): string {
+    return JSON.stringify(slots.map((slot) => (slot instanceof Subscription ? slot.id : slot)));
+  }
+
+  /** @param held the rows that the client has, if they are known */
+  first(user: User, position: Position, held: readonly RowSet[] | undefined): OpenUpdate {
+    const hidden = this.subscriptions.flatMap(({ query: { tables, rights } }) =>
+      tables.map((table) => [table, rights.of(table).hidden] as const),
+    );
+    const start: SyncStart = {
+      owner: this.#tokens.ownerOf(user, this.#digest),
+      served: this.#slots.map((slot) => (problemOf(slot) ? 'failed' : (slot as Subscription).rows ? 'rows' : 'result')),
+      hidden: Object.fromEntries(hidden.filter(([, fields]) => fields.length > 0)),
+    };
+    const { errors, results } = this.#news(() => true);
+    const head = this.#head(held === undefined ? 'state' : 'delta', position);
+    return `${errors}${head},"start":${JSON.stringify(start)}${rowsBetween(held ?? [], this.#sets)}${results}`;
+  }
+
+  /** What has changed since the subscriptions were settled; undefined if nothing has. */
+  delta(position: Position): OpenUpdate | undefined {
+    const { errors, results } = this.#news((slot) => slot instanceof Subscription && slot.hasNews);
+    const members = rowsSinceSettled(this.#sets) + results;
+    return errors === '' && members === '' ? undefined : errors + this.#head('delta', position) + members;
+  }
+
+  /** A message that has only a position and its token. */
+  empty(type: 'delta' | 'heartbeat', position: Position): OpenUpdate {
+    return this.#head(type, position);
+  }
+
+  #head(type: string, position: Position): string {
+    const failed = this.#slots.flatMap((slot, i) => (problemOf(slot) === undefined ? [] : i));
+    const token = this.#tokens.tokenOf(this.#digest, { ...position, checksum: checksumOf(this.#sets), failed });
+    return JSON.stringify({ type, position, token }).slice(0, -1);
+  }
+
+  #news(isNew: (slot: Slot) => boolean): { readonly errors: string; readonly results: string } {
+    let errors = '';
+    const results: string[] = [];
+    this.#slots.forEach((slot, subscription) => {
+      if (!isNew(slot)) return;
+      const [problem, { result }] = [problemOf(slot), slot as Subscription];
+      if (problem !== undefined) errors += NDJSON.write({ type: 'error', subscription, problem } as SyncError);
+      else if (result !== undefined) results.push(`"${subscription}":${result}`);
+    });
+    return { errors, results: results.length === 0 ? '' : `,"results":{${results.join()}}` };
+  }
+}
+
+function problemOf(slot: Slot): Problem | undefined {
+  return slot instanceof Subscription ? slot.problem : slot;
+}

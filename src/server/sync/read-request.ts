@@ -1,0 +1,31 @@
+import type { SyncRequest, SyncResume } from '../../protocol/sync.js';
+import { fieldsOf } from '../http/json-body.js';
+import { badRequest, limitExceeded } from '../http/problems.js';
+import type { RequestContext } from '../request-context.js';
+
+/** The most queues of commands that one stream reports on. */
+const CLIENTS_MAX = 256;
+
+/** Reads the body of `POST sync`. Its queries are checked later, each by itself. */
+export async function readSyncRequest(context: RequestContext): Promise<SyncRequest> {
+  const body = fieldsOf(await context.json(), '', ['subscriptions', 'resume', 'clients', 'user']);
+  const { subscriptions, resume, clients = [], user } = body;
+  context.checkUser(user);
+  if (!Array.isArray(subscriptions)) throw badRequest('subscriptions', 'must be a list of queries');
+  if (subscriptions.length > context.limits.subscriptionsPerConnection)
+    throw limitExceeded(context.limits, 'subscriptionsPerConnection');
+  if (!Array.isArray(clients) || clients.length > CLIENTS_MAX || !clients.every(isText))
+    throw badRequest('clients', `must be a list of at most ${CLIENTS_MAX} ids`);
+  if (resume !== undefined) checkResume(resume);
+  return body as SyncRequest;
+}
+
+function checkResume(json: unknown): asserts json is SyncResume {
+  const { owner, token, subscriptions } = fieldsOf(json, 'resume', ['owner', 'token', 'subscriptions']);
+  if (!isText(owner) || !isText(token) || !Array.isArray(subscriptions))
+    throw badRequest('resume', 'must have the owner, the token and the subscriptions of an earlier stream');
+}
+
+function isText(json: unknown): boolean {
+  return typeof json === 'string' && json.isWellFormed();
+}

@@ -1,0 +1,74 @@
+import { clock } from '../../fsm/clock.js';
+import { MemoirError } from '../../index.js';
+import type { Position } from '../../index.js';
+import type { SyncResume } from '../../protocol/sync.js';
+import type { Rights } from '../access/rights.js';
+import { UserQuery } from '../access/user-query.js';
+import { ProblemError } from '../http/problems.js';
+import type { ReadParts } from '../reads/read-parts.js';
+import type { RequestContext } from '../request-context.js';
+import { checksumOf } from './row-changes.js';
+import type { RowEncoder } from './row-encoder.js';
+import type { RowSet } from './row-set.js';
+import { rowsIn } from './subscription.js';
+import type { Tokens } from './tokens.js';
+
+/** How long a process that lags behind a token may take to catch up. */
+const CATCH_UP_MS = 2000;
+
+export interface ResumeParts extends ReadParts {
+  readonly tokens: Tokens;
+  readonly encoder: RowEncoder;
+}
+
+/** The rows that a client holds, and the state that they are of. */
+export interface HeldRows {
+  readonly position: Position;
+  readonly sets: readonly RowSet[];
+}
+
+/** False if a copy of that state must be replaced as a whole. */
+export function canResumeFrom({ lineage, offset }: Position, store: ReadParts['store']): boolean {
+  return lineage === store.lineage && offset >= store.lastErasure;
+}
+
+/** Finds out what a client holds, by running its old subscriptions on the state of its token. Undefined if it cannot. */
+export async function heldRows(
+  parts: ResumeParts,
+  resume: SyncResume,
+  rights: Rights,
+  context: RequestContext,
+): Promise<HeldRows | undefined> {
+  const { store, limits, turns, tokens, encoder } = parts;
+  if (resume.subscriptions.length > limits.subscriptionsPerConnection) return undefined;
+  const queries = resume.subscriptions.map((data) => {
+    try {
+      return new UserQuery(data, rights, limits);
+    } catch {
+      return undefined;
+    }
+  });
+  const held = tokens.read(resume, context.user, tokens.digestOf(queries.map((query) => query?.key ?? '')));
+  if (held === undefined || !canResumeFrom(held, store)) return undefined;
+  const position = { lineage: held.lineage, offset: held.offset };
+  try {
+    if (position.offset > store.head) await catchUp(store, position);
+    using view = await store.asOfAsync(position, { label: 'sync', signal: context.signal });
+    const sets: RowSet[] = [];
+    for (const query of queries.filter((_, i) => !held.failed.includes(i))) {
+      const rows = await turns.run(context, () => rowsIn(view, query!, encoder));
+      if (rows !== undefined) sets.push(rows);
+    }
+    return checksumOf(sets) === held.checksum ? { position, sets } : undefined;
+  } catch (error) {
+    // The state is gone, or cannot be read within the limits.
+    if (error instanceof MemoirError || error instanceof ProblemError) return undefined;
+    throw error;
+  }
+}
+
+async function catchUp(store: ReadParts['store'], position: Position): Promise<void> {
+  const timeout = new AbortController();
+  const cancel = clock.after(CATCH_UP_MS, () => timeout.abort());
+  await store.waitFor(position, { signal: timeout.signal }).finally(cancel);
+}

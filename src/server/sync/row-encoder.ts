@@ -1,0 +1,52 @@
+import { toWire } from '../../protocol/wire-values.js';
+import type { Selection } from '../../query.js';
+import type { Row } from '../access/policy.js';
+import { without, type Rights } from '../access/rights.js';
+
+/** A row as clients get it. */
+export interface EncodedRow {
+  /** Unique among the rows of all tables. */
+  readonly id: string;
+  readonly table: string;
+  /** The JSON of its key, and of its visible fields. */
+  readonly key: string;
+  readonly text: string;
+  readonly hash: number;
+}
+
+export type EncodeRow = (row: Row) => EncodedRow;
+
+/** Encodes a stored row once for all subscriptions that hide the same fields. */
+export class RowEncoder {
+  readonly #caches = new Map<string, WeakMap<Row, EncodedRow>>();
+
+  /** Returns the encoder for the results of a part of a `rowSelection`. */
+  for({ table, with: included }: Selection, rights: Rights): EncodeRow {
+    const omitted = [...rights.of(table).hidden, ...included.map(({ name }) => name)];
+    const name = JSON.stringify([table, omitted]);
+    return (row) => {
+      let cache = this.#caches.get(name);
+      if (cache === undefined) this.#caches.set(name, (cache = new WeakMap()));
+      let encoded = cache.get(row);
+      if (encoded === undefined) {
+        const key = JSON.stringify(toWire(rights.keyOf(table, row)));
+        const text = JSON.stringify(toWire(without(row, omitted)));
+        cache.set(row, (encoded = { id: key + table, table, key, text, hash: hashOf(text) }));
+      }
+      return encoded;
+    };
+  }
+
+  /** Without this, the text of a row would stay in memory for as long as the row. */
+  forget(): void {
+    this.#caches.clear();
+  }
+}
+
+/** FNV-1a, with a last step that spreads its bits, because these hashes are added up. */
+function hashOf(text: string): number {
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  return hash ^ (hash >>> 13);
+}

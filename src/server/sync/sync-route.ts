@@ -1,0 +1,79 @@
+import { Rights } from '../access/rights.js';
+import { UserQuery } from '../access/user-query.js';
+import type { Reply } from '../http/exchange.js';
+import { refTo, type Schemas } from '../openapi/json-schema.js';
+import type { ReadParts } from '../reads/read-parts.js';
+import { jsonOf, listOf, OBJECT, objectOf, querySchema, rowSchema, TEXT } from '../reads/schemas.js';
+import { NDJSON, streamReply } from '../reads/stream-formats.js';
+import type { RequestContext } from '../request-context.js';
+import type { JsonObject, Route } from '../route.js';
+import type { Slot } from './channel.js';
+import { Connection } from './connection.js';
+import { Hub } from './hub.js';
+import { readSyncRequest } from './read-request.js';
+import { canResumeFrom, heldRows, type ResumeParts } from './resume.js';
+import { Tokens } from './tokens.js';
+
+/** `POST sync`: the rows and results of some queries, and then their changes. @throws `DefinitionInvalid` */
+export function syncRoute(reads: ReadParts, secret: unknown): Route {
+  const tokens = new Tokens(secret);
+  const hub = new Hub(reads, tokens);
+  const parts = { ...reads, tokens, encoder: hub.encoder };
+  return {
+    method: 'POST',
+    path: 'sync',
+    handle: (context) => open(parts, hub, context),
+    describe: (schemas) => operationOf(reads, schemas),
+  };
+}
+
+async function open(parts: ResumeParts, hub: Hub, context: RequestContext): Promise<Reply> {
+  const { store, policy, limits, turns } = parts;
+  const { subscriptions, resume, clients = [] } = await readSyncRequest(context);
+  const rights = new Rights(policy, context.user);
+  hub.enter(context);
+  const held = resume && (await heldRows(parts, resume, rights, context));
+  const slotOf = (data: unknown): Slot => {
+    let query: UserQuery;
+    try {
+      query = new UserQuery(data, rights, limits);
+    } catch (error) {
+      return hub.report(error);
+    }
+    return hub.subscribe(query, context);
+  };
+  const slots = await Promise.all(subscriptions.map((data) => turns.run(context, () => slotOf(data))));
+  const connection = new Connection(context, clients);
+  await turns.run(context, () => {
+    // Again, since an erasure may have come in between.
+    hub.join(connection, slots, held && canResumeFrom(held.position, store) ? held.sets : undefined);
+  });
+  return streamReply(NDJSON, connection);
+}
+
+function operationOf({ policy }: ReadParts, schemas: Schemas): JsonObject {
+  const mapOf = (values: JsonObject): JsonObject => ({ ...OBJECT, additionalProperties: values });
+  const subscriptions = listOf(querySchema(policy, schemas));
+  const resume = objectOf({ owner: TEXT, token: TEXT, subscriptions });
+  const request = { subscriptions, resume, clients: listOf(TEXT), user: { type: ['string', 'number'] } };
+  const served = listOf({ enum: ['rows', 'result', 'failed'] });
+  const message = {
+    type: { enum: ['state', 'delta', 'heartbeat', 'error'] },
+    position: refTo('Position'),
+    token: TEXT,
+    start: objectOf({ owner: TEXT, served, hidden: mapOf(listOf(TEXT)) }),
+    put: mapOf(listOf(rowSchema(policy, schemas))),
+    delete: mapOf(listOf(listOf({}))),
+    results: OBJECT,
+    applied: mapOf({ type: 'integer' }),
+    subscription: { type: 'integer' },
+    problem: refTo('Problem'),
+  };
+  const content = { [NDJSON.type]: { schema: objectOf(message, ['type']) } };
+  return {
+    operationId: 'sync',
+    summary: 'The rows and results of some queries, and then their changes.',
+    requestBody: { required: true, content: jsonOf(objectOf(request, ['subscriptions'])) },
+    responses: { 200: { description: 'A message on each line.', content } },
+  };
+}

@@ -1,0 +1,51 @@
+import type { Position } from '../../index.js';
+import type { User } from '../../protocol/caller.js';
+import { isSameSignature, signerOf } from '../../protocol/signature.js';
+import type { SyncResume } from '../../protocol/sync.js';
+import { host } from '../host.js';
+import { invalidOption } from '../limits.js';
+
+/** What a token says about the client that has it. */
+export interface Held extends Position {
+  /** Of its rows. It shows if a state is no longer what it was, as after a migration or a rebuilt projection. */
+  readonly checksum: number;
+  /** The subscriptions of which it has no rows, because they have failed. */
+  readonly failed: readonly number[];
+}
+
+const SECRET_MIN = 32;
+
+/** Signs and checks tokens. One that a client could make up would show it the keys of any past state. */
+export class Tokens {
+  readonly #sign: (text: string) => string;
+
+  /** @throws `DefinitionInvalid` */
+  constructor(secret: unknown) {
+    if (secret !== undefined && (typeof secret !== 'string' || secret.length < SECRET_MIN))
+      throw invalidOption('secret', `must be a text of at least ${SECRET_MIN} random characters`);
+    this.#sign = signerOf(secret === undefined ? host.randomBytes(SECRET_MIN) : new TextEncoder().encode(secret));
+  }
+
+  /** Stands for subscriptions and their rules. @param keys empty for a query that is invalid */
+  digestOf(keys: readonly string[]): string {
+    return this.#sign(`subscriptions\n${keys.join('\n')}\n${keys.length}`);
+  }
+
+  ownerOf(user: User, digest: string): string {
+    return this.#sign(`owner ${digest} ${JSON.stringify(String(user.id))}`);
+  }
+
+  tokenOf(digest: string, { offset, checksum, failed, lineage }: Held): string {
+    const claims = `${offset}.${checksum}.${failed.join('-')}.${lineage}`;
+    return `${claims}.${this.#sign(`token ${digest} ${claims}`)}`;
+  }
+
+  /** Undefined unless the token was made for this user and digest. */
+  read({ owner, token }: SyncResume, user: User, digest: string): Held | undefined {
+    const [, offset, checksum, failed = '', lineage = ''] = /^(\d+)\.(-?\d+)\.([\d-]*)\.(.*)\./s.exec(token) ?? [];
+    const indexes = failed === '' ? [] : failed.split('-').map(Number);
+    const held = { lineage, offset: Number(offset), checksum: Number(checksum), failed: indexes };
+    const isOwn = isSameSignature(owner, this.ownerOf(user, digest));
+    return isOwn && isSameSignature(token, this.tokenOf(digest, held)) ? held : undefined;
+  }
+}
