@@ -30,12 +30,16 @@ describe('a live query that is data', () => {
     expect(results.slice(1)).toEqual([{ offset: 2, value }]);
   });
 
-  it('does not count a row that moves to a partner which stops matching in the same batch', () => {
+  it('counts no rows that join or leave a partner which stops matching in the same batch', () => {
     const store = tracker(200);
     const named = (name: string) =>
       query('issues', { where: { $has: { assignee: { name } } }, measures: { n: 'count' } });
     const results = Array.from({ length: 10 }, (_, id) => resultsOf(store.live(named(`user ${id}`))));
-    store.transact((tx) => [tx.issues.update(199, { assignee: 0 }), tx.users.update(0, { name: 'other' })]);
+    store.transact((tx) => {
+      tx.issues.update(199, { assignee: 0 });
+      tx.issues.delete(0);
+      tx.users.update(0, { name: 'other' });
+    });
     expect(results[0]).toEqual([{ n: 10 }, { n: 0 }]);
   });
 
