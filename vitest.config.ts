@@ -121,6 +121,7 @@ export default defineConfig({
     alias: [
       { find: /^memoir$/, replacement: join(root, 'src/index.ts') },
       { find: /^memoir\/avro$/, replacement: join(root, 'src/avro.ts') },
+      { find: /^memoir\/client$/, replacement: join(root, 'src/client.ts') },
       { find: /^memoir\/core$/, replacement: join(root, 'src/core.ts') },
       { find: /^memoir\/fp$/, replacement: join(root, 'src/fp.ts') },
       { find: /^memoir\/folds$/, replacement: join(root, 'src/folds.ts') },

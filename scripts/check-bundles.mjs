@@ -22,6 +22,24 @@ const storeFrom = (entry, options = '') => `
 /** `kBMax` limits the gzipped size; with `above`, what the program adds to that of another entry. */
 const PROGRAMS = [
   { entry: 'memoir/core', kBMax: 75, prints: [0, 1], source: storeFrom('memoir/core') },
+  {
+    entry: 'memoir/client',
+    kBMax: 100,
+    prints: [0, 1],
+    source: `
+      import * as t from 'io-ts';
+      import { connect } from 'memoir/client';
+      import { table } from 'memoir/core';
+      import { commandOn } from 'memoir/fsm';
+      import { queryOn } from 'memoir/query';
+
+      const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+      const add = commandOn(tables).forUser()(t.string, (tx, id) => void tx.tasks.insert({ id }));
+      const client = connect({ url: '/', tables, commands: { add }, user: { id: 'ada' } });
+      client.live(queryOn(tables)('tasks')).subscribe(({ value }) => print(value.length));
+      client.run('add', 't1').catch(() => {});
+      client.close();`,
+  },
   { entry: 'memoir', kBMax: 180, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'memoir/query',

@@ -30,7 +30,9 @@ function lint(files: Readonly<Record<string, string>>): string[] {
 
 it('every folder of src belongs to a layer', () => {
   const folders = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  expect([...LAYERS, 'protocol', 'query', ...OUTER]).toEqual(expect.arrayContaining(folders.map(({ name }) => name)));
+  expect([...LAYERS, 'protocol', 'query', 'client', ...OUTER]).toEqual(
+    expect.arrayContaining(folders.map(({ name }) => name)),
+  );
 });
 
 it('a folder may import only from lower layers, and outer ones only from the public entry', () => {

@@ -88,8 +88,8 @@ export class IndexedDb<V> {
   }
 
   /**
-   * Runs work in one transaction, and resolves when its writes are on the disk. The work may await only requests of this
-   * transaction: IndexedDB commits as soon as none is left.
+   * Runs work in one transaction, and resolves when its writes are on the disk. The work may await only requests of
+   * this transaction: IndexedDB commits as soon as none is left.
    */
   async transact<A>(mode: Mode, work: (stores: ObjectStores<V>) => A | Promise<A>): Promise<A> {
     let tx: Transaction;

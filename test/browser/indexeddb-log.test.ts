@@ -10,7 +10,10 @@ import { answerTo, IndexedDb } from '../../src/platform/indexed-db.js';
 import { blockStoreContract, bytesOf } from '../support/block-store-contract.js';
 import { sharedErasure } from '../support/sharing/shared-erasure.js';
 
-const page = globalThis as any;
+const page = globalThis as unknown as {
+  location: { origin: string };
+  indexedDB: { deleteDatabase(name: string): Parameters<typeof answerTo>[0] };
+};
 const tables = { notes: table(t.strict({ id: t.string, text: t.string, edits: t.number }), { primaryKey: 'id' }) };
 
 async function open(name: string) {
@@ -34,8 +37,10 @@ async function contentOf(name: string): Promise<string> {
 
 // First, because Chromium remembers for a while that a site has room.
 it('says that the quota is used up, and keeps what was acknowledged', async () => {
-  const limitTo = (quotaSize?: number) =>
-    (cdp() as any).send('Storage.overrideQuotaForOrigin', { origin: page.location.origin, quotaSize });
+  const limitTo = async (quotaSize?: number) => {
+    const { origin } = page.location;
+    await cdp().send('Storage.overrideQuotaForOrigin', quotaSize === undefined ? { origin } : { origin, quotaSize });
+  };
   await limitTo(2 ** 20);
   onTestFinished(() => limitTo());
   const store = await open('full');

@@ -96,6 +96,13 @@ export function defineTable(
   return result;
 }
 
+/** A table like another one, with a definition of its own. */
+export function withDefinition(table: Table, definition: TableDefinition): Table {
+  const result = Object.freeze({ ...table });
+  definitions.set(result, definition);
+  return result;
+}
+
 /** Returns the compiled definition of a table. @throws `DefinitionInvalid` for anything that `table` did not create */
 export function definitionOf(name: string, result: Table, path = `tables.${name}`): TableDefinition {
   const definition = isObject(result) ? definitions.get(result) : undefined;

@@ -1,0 +1,328 @@
+import { BehaviorSubject, type Observable } from 'rxjs';
+
+import { MemoirError, type Position, type Tables } from '../core.js';
+import type { Commands } from '../fsm.js';
+import { callInfo, sequenceId } from '../protocol/caller.js';
+import { inputReader } from '../protocol/command-input.js';
+import type { CommandsResponse } from '../protocol/commands.js';
+import type { Problem } from '../protocol/problem.js';
+import type { SyncMessage, SyncRequest } from '../protocol/sync.js';
+import { fromWire, toWire } from '../protocol/wire-values.js';
+import type { Query } from '../query.js';
+import { checkConnectOptions } from './check-options.js';
+import type { Client, ClientStatus, ConnectOptions, Synced, WaitingCommand } from './client-types.js';
+import { CommandQueue, type QueuedCommand } from './command-queue.js';
+import type { ServerRows } from './local-store.js';
+import { ClientReplica } from './replica.js';
+import { RetryLoop, type Attempt } from './retry-loop.js';
+import { collectRows, resumeFrom, stateAfter, type Subscribed } from './server-state.js';
+import { ClientStorage } from './storage.js';
+import { Subscriptions } from './subscriptions.js';
+import { linesOf, poster, ServerError, type Post } from './transport.js';
+
+/**
+ * Connects to a server of `memoir/server`. It returns at once, and reaches the server in the background, again and
+ * again.
+ *
+ * @param options the `url`, the `tables` and `commands` that the server has, and the `user`; see {@link ConnectOptions}
+ * @throws `DefinitionInvalid`, `OptionInvalid`
+ *
+ * @example
+ * ```ts ignore it needs a server
+ * const desk = connect({ url: '/api', tables, commands, user: { id: 'ada' } });
+ * desk.live(openTickets).subscribe(({ value, isLoading }) => render(value, isLoading));
+ * await desk.run('close', { id: 17 });
+ * ```
+ */
+export function connect<S extends Tables, C extends Readonly<Record<string, object>> = Record<never, never>>(
+  options: ConnectOptions<S, C>,
+): Client<S, C> {
+  checkConnectOptions(options);
+  return new SyncedClient(options);
+}
+
+type AnyOptions = ConnectOptions<Tables, Readonly<Record<string, object>>>;
+
+/** A browser fires `online` here when it may have a network again. */
+const host = globalThis as Partial<Pick<EventTarget, 'addEventListener' | 'removeEventListener'>>;
+
+class SyncedClient<S extends Tables, C> implements Client<S, C> {
+  readonly #options: AnyOptions;
+  readonly #onError: (error: unknown) => void;
+  readonly #post: Post;
+  readonly #commands;
+  readonly #queue = new CommandQueue((command, isGone) => this.#storage?.saveCommand(command, isGone));
+  readonly #replica: ClientReplica;
+  readonly #subscriptions: Subscriptions;
+  readonly #storage: ClientStorage | undefined;
+  readonly #receiver = new RetryLoop(
+    (attempt) => this.#receive(attempt),
+    () => this.#setConnection('offline'),
+  );
+  readonly #sender = new RetryLoop(
+    (attempt) => this.#send(attempt),
+    () => this.#publish(),
+  );
+  readonly #statuses: BehaviorSubject<ClientStatus>;
+  readonly #opened: Promise<void>;
+  #connection: ClientStatus['connection'] = 'connecting';
+  #isPaused = false;
+  #isPublishing = false;
+  #isPublishDue = false;
+  #closed: Promise<void> | undefined;
+  readonly #onOnline = (): void => void (this.#isPaused || this.reconnect());
+
+  constructor(options: AnyOptions) {
+    const { tables, commands = {}, user, storage, lingerMs = 5000, mode = 'development' } = options;
+    this.#options = options;
+    const onError = (this.#onError = options.onError ?? ((error) => console.error(error)));
+    this.#post = poster(options);
+    const definitions = Object.entries(commands as Commands<Tables>);
+    this.#commands = new Map(definitions.map(([name, command]) => [name, { ...command, read: inputReader(command) }]));
+    this.#replica = new ClientReplica({ tables, mode, onError }, this.#queue, (...given) => this.#runHandler(...given));
+    this.#subscriptions = new Subscriptions(this.#replica.store, lingerMs, () => this.#receiver.renew());
+    this.#statuses = new BehaviorSubject(this.#currentStatus());
+    const current = () => ({ state: this.#replica.state, rows: () => this.#replica.serverRows() });
+    const adopt = (queue: readonly QueuedCommand[]): void => this.#adopt(queue);
+    this.#storage =
+      storage === undefined ? undefined : new ClientStorage(storage, String(user.id), { current, adopt, onError });
+    this.#opened = this.#openStorage().catch(onError);
+    host.addEventListener?.('online', this.#onOnline);
+    this.reconnect();
+  }
+
+  live<A>(query: Query<A, never>): Observable<Synced<A>> {
+    return this.#subscriptions.observe(checkQuery(query)) as Observable<Synced<A>>;
+  }
+
+  peek<A>(query: Query<A, never>): Synced<A> {
+    return this.#subscriptions.peek(checkQuery(query)) as Synced<A>;
+  }
+
+  async query<A>(
+    query: Query<A, never>,
+    options: { at?: number | Position | Date; signal?: AbortSignal } = {},
+  ): Promise<A> {
+    const response = await this.#post(
+      'query',
+      { query: checkQuery(query).data, at: toWire(options.at) },
+      options.signal,
+    );
+    return (fromWire(await response.json()) as { readonly result: A }).result;
+  }
+
+  run<A>(name: string, given: unknown): Promise<A> {
+    return new Promise((resolve, reject) => {
+      if (this.#closed !== undefined) throw closedError();
+      const command = this.#commands.get(name);
+      if (command === undefined) throw new MemoirError('OptionInvalid', `there is no command ${JSON.stringify(name)}`);
+      command.read(given);
+      const input: unknown = JSON.parse(JSON.stringify(toWire(given)));
+      const version = command.options.version ?? 1;
+      this.#replica.showNew(
+        this.#queue.add(
+          { name, version, input, at: Date.now() },
+          { resolve: resolve as (value: unknown) => void, reject },
+        ),
+      );
+      this.#sender.wake();
+      this.#publish();
+    });
+  }
+
+  get status(): ClientStatus {
+    return this.#statuses.value;
+  }
+
+  statusChanges(): Observable<ClientStatus> {
+    return this.#statuses.asObservable();
+  }
+
+  disconnect(): void {
+    this.#isPaused = true;
+    this.#receiver.stop();
+    this.#sender.stop();
+    this.#setConnection(this.#closed === undefined ? 'offline' : 'closed');
+  }
+
+  reconnect(): void {
+    if (this.#closed !== undefined) return;
+    this.#isPaused = false;
+    this.#receiver.restart();
+    this.#sender.restart();
+    this.#setConnection('connecting');
+  }
+
+  close({ forget = false } = {}): Promise<void> {
+    if (this.#closed !== undefined) return this.#closed;
+    this.#closed = this.#opened.then(() => this.#storage?.close(forget));
+    host.removeEventListener?.('online', this.#onOnline);
+    this.disconnect();
+    this.#subscriptions.close();
+    this.#queue.close(closedError());
+    return this.#closed;
+  }
+
+  [Symbol.dispose](): void {
+    this.close().catch(this.#onError);
+  }
+
+  async #openStorage(): Promise<void> {
+    await this.#storage?.open(this.#queue.client, (state, rows) => {
+      if (this.#closed !== undefined) return;
+      this.#replica.advance(state, rows, true);
+      this.#subscriptions.keep(state.subscriptions);
+    });
+    this.#publish();
+  }
+
+  #adopt(commands: readonly QueuedCommand[]): void {
+    if (commands.length === 0 || this.#closed !== undefined) return;
+    this.#queue.adopt(commands, { resolve: () => undefined, reject: this.#onError });
+    this.#sender.wake();
+    // The stream has to report on this queue, too.
+    this.#receiver.renew();
+    this.#replica.showCommands();
+    void this.#opened.then(() => this.#publish());
+  }
+
+  #runHandler({ client, sequence, name, version, input, at }: QueuedCommand, tx: object): void {
+    const command = this.#commands.get(name);
+    // A tab of another release may have made it.
+    if (command === undefined || (command.options.version ?? 1) !== version) return;
+    const info = callInfo(this.#options.user, sequenceId(client, sequence), at);
+    command.handler(tx as never, command.read(fromWire(input)) as never, info);
+  }
+
+  /** Reads one stream until it fails. */
+  async #receive({ signal, heard }: Attempt): Promise<boolean> {
+    await this.#opened;
+    signal.throwIfAborted();
+    const { state } = this.#replica;
+    const subscriptions = this.#subscriptions.all;
+    const request: SyncRequest = {
+      subscriptions: subscriptions.map(({ data }) => data),
+      ...(state && { resume: resumeFrom(state) }),
+      clients: [...new Set([this.#queue.client, ...this.#queue.all.map(({ client }) => client)])],
+      user: this.#options.user.id,
+    };
+    for await (const lines of linesOf((await this.#post('sync', request, signal)).body!)) {
+      signal.throwIfAborted();
+      const messages = lines.map((line) => fromWire(JSON.parse(line)) as SyncMessage);
+      if (!messages.some((message) => message.type === 'error' && message.subscription === undefined)) heard();
+      this.#apply(messages, subscriptions);
+    }
+    throw new Error('the stream has ended');
+  }
+
+  /** Applies the messages that have arrived together in one step. @throws `ServerError` at the end of the stream */
+  #apply(messages: readonly SyncMessage[], subscriptions: readonly Subscribed[]): void {
+    const rows: ServerRows = new Map();
+    let { state } = this.#replica;
+    for (const message of messages) {
+      if (message.type === 'heartbeat') state &&= { ...state, token: message.token, position: message.position };
+      if (message.type !== 'state' && message.type !== 'delta') continue;
+      state = stateAfter(state, message, subscriptions);
+      collectRows(rows, message, this.#options.tables);
+    }
+    if (state !== undefined && state !== this.#replica.state) {
+      const isWhole = messages.some(({ type }) => type === 'state');
+      this.#advance(state, rows, isWhole);
+    }
+    for (const message of messages) {
+      if (message.type !== 'error') continue;
+      if (message.subscription === undefined) throw new ServerError(message.problem);
+      this.#subscriptions.fail(subscriptions[message.subscription]!.key, new ServerError(message.problem));
+    }
+  }
+
+  #advance(...[state, rows, isWhole]: Parameters<ClientReplica['advance']>): void {
+    try {
+      this.#replica.advance(state, rows, isWhole);
+    } catch (error) {
+      // The rows do not fit the client's tables.
+      this.#onError(error);
+      throw error;
+    }
+    this.#storage?.saveState(isWhole ? undefined : rows);
+    this.#setConnection('online');
+  }
+
+  /** Sends the next commands. Returns false if there are none. */
+  async #send({ signal, heard }: Attempt): Promise<boolean> {
+    await this.#opened;
+    signal.throwIfAborted();
+    const next = this.#queue.takeUnanswered(Date.now());
+    if (next === undefined) return false;
+    // The next tab must know that they may have run.
+    await this.#storage?.flushed;
+    try {
+      const response = await this.#post('commands', { ...next.request, user: this.#options.user.id }, signal);
+      const { outcomes } = fromWire(await response.json()) as CommandsResponse;
+      signal.throwIfAborted();
+      this.#queue.answer(next.commands, outcomes);
+    } catch (error) {
+      if (!(error instanceof ServerError) || ![400, 413].includes(error.problem.status) || signal.aborted) throw error;
+      this.#queue.split(next.commands, { code: error.problem.code, message: error.message });
+    }
+    heard();
+    this.#replica.showCommands();
+    this.#publish();
+    return true;
+  }
+
+  #setConnection(connection: ClientStatus['connection']): void {
+    this.#connection = connection;
+    this.#publish();
+  }
+
+  /** Tells the subscribers. What they do in response is published after all have been told. */
+  #publish(): void {
+    this.#isPublishDue = true;
+    if (this.#isPublishing) return;
+    this.#isPublishing = true;
+    try {
+      while (this.#isPublishDue) {
+        this.#isPublishDue = false;
+        this.#subscriptions.publish(this.#replica.store, this.#replica.state);
+        this.#statuses.next(this.#currentStatus());
+      }
+    } finally {
+      this.#isPublishing = false;
+    }
+    if (this.#connection === 'closed') this.#statuses.complete();
+  }
+
+  #currentStatus(): ClientStatus {
+    const problem = this.#sender.problem ?? this.#receiver.problem;
+    const commands = this.#queue.all.slice();
+    let waiting: readonly WaitingCommand[] | undefined;
+    return {
+      connection: this.#connection,
+      position: this.#replica.state?.position,
+      get waiting() {
+        return (waiting ??= commands.filter(({ acceptedAt }) => acceptedAt === undefined).map(describe));
+      },
+      problem,
+      needs: needOf(problem),
+    };
+  }
+}
+
+function describe({ client, sequence, name, input }: QueuedCommand): WaitingCommand {
+  return { id: sequenceId(client, sequence), name, input: fromWire(input) };
+}
+
+function needOf(problem: Problem | undefined): ClientStatus['needs'] {
+  if (problem?.status === 401 || problem?.reason === 'UserChanged') return 'login';
+  return problem?.reason === 'ClientTooOld' || problem?.reason === 'CommandUnknown' ? 'reload' : undefined;
+}
+
+function checkQuery(query: Query<unknown, never>): Query {
+  if (typeof query === 'function' && 'page' in query) return query as Query;
+  throw new MemoirError('OptionInvalid', 'a client needs a query of memoir/query, with the values of its parameters');
+}
+
+function closedError(): MemoirError {
+  return new MemoirError('StoreClosed', 'the client is closed');
+}

@@ -1,0 +1,66 @@
+import type { Tables } from '../core.js';
+import type { Problem } from '../protocol/problem.js';
+import { fromWire } from '../protocol/wire-values.js';
+import type { ConnectOptions } from './client-types.js';
+
+/**
+ * The server has refused a request.
+ *
+ * @example
+ * ```ts
+ * import { ServerError } from 'memoir/client';
+ *
+ * const error = new ServerError({ title: 'Forbidden', status: 403, code: 'OptionInvalid', detail: 'no such table' });
+ * console.log(error.problem.status, error.message); // 403 no such table
+ * ```
+ */
+export class ServerError extends Error {
+  override readonly name = 'ServerError';
+
+  constructor(readonly problem: Problem) {
+    super(problem.detail ?? `${problem.title}: ${problem.code}`);
+  }
+}
+
+/** Sends JSON to a route of the server. @throws (rejects) `ServerError` unless the status is 200 */
+export type Post = (path: string, body: unknown, signal: AbortSignal | undefined) => Promise<Response>;
+
+export function poster({ url, headers, fetch: send }: ConnectOptions<Tables, unknown>): Post {
+  const base = String(url).replace(/\/*$/, '/');
+  return async (path, body, signal) => {
+    const given = typeof headers === 'function' ? await headers() : headers;
+    const response = await (send ?? fetch)(base + path, {
+      method: 'POST',
+      headers: { ...given, 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+      signal: signal ?? null,
+    });
+    if (response.status !== 200) throw new ServerError(await problemIn(response));
+    return response;
+  };
+}
+
+/** A proxy can answer in the server's place, with a page. */
+async function problemIn(response: Response): Promise<Problem> {
+  const { status, statusText, headers } = response;
+  const text = await response.text();
+  if (headers.get('content-type')?.startsWith('application/problem+json') === true)
+    return fromWire(JSON.parse(text)) as Problem;
+  return { title: statusText, status, code: 'LogRefused', detail: `the answer has the status ${status}` };
+}
+
+/** The complete lines of a body, as they arrive together. A last line without its end was cut off. */
+export async function* linesOf(body: ReadableStream<Uint8Array>): AsyncGenerator<readonly string[]> {
+  const [reader, decoder] = [body.getReader(), new TextDecoder()];
+  let rest = '';
+  try {
+    for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+      const lines = decoder.decode(chunk.value, { stream: true }).split('\n');
+      lines[0] = rest + lines[0]!;
+      rest = lines.pop()!;
+      yield lines.filter((line) => line !== '');
+    }
+  } finally {
+    reader.cancel().catch(() => undefined);
+  }
+}
