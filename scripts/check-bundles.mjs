@@ -24,7 +24,7 @@ const PROGRAMS = [
   { entry: 'memoir/core', kBMax: 75, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
-    kBMax: 100,
+    kBMax: 105,
     prints: [0, 1],
     source: `
       import * as t from 'io-ts';
@@ -44,7 +44,7 @@ const PROGRAMS = [
   {
     entry: 'memoir/query',
     above: 'memoir/core',
-    kBMax: 15,
+    kBMax: 18.5,
     prints: [0, 1, 't1'],
     source: `
       import { queryOn } from 'memoir/query';

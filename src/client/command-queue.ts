@@ -1,5 +1,6 @@
 import { MemoirError, type Position } from '../core.js';
-import { Rejection } from '../fsm.js';
+// Not from the entry: the package would then have it in one chunk with the state machine.
+import { Rejection } from '../fsm/rejection.js';
 import type { CommandOutcome, CommandsRequest, Refusal } from '../protocol/commands.js';
 
 /** A command as it is stored. */
