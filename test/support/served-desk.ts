@@ -21,7 +21,7 @@ const notes = table(t.strict({ id: t.number, ticket: t.number, author: t.string,
   primaryKey: 'id',
   references: { ticket: { fields: ['ticket'], to: () => tickets, onDelete: 'cascade' } },
 });
-export const deskTables = { projects, members, tickets, notes };
+const deskTables = { projects, members, tickets, notes };
 
 const isMember = (user: { id: string }) => ({ $has: { members: { user: user.id } } });
 
@@ -41,19 +41,19 @@ const commands = {
   nothing: command(t.null, () => {}),
 };
 
-export const SECRET = 'a secret of more than thirty-two characters';
+const SECRET = 'a secret of more than thirty-two characters';
 
 export const ticket = (id: number, project = 'a', title = `t${id}`) => ({ id, project, title, cost: 7 });
 export const seen = (id: number, project = 'a', title = `t${id}`) => ({ id, project, title });
 
 /** In batch 1, `ada` and `boss` get the project `a` with the tickets 1 and 2, and `bob` gets `b` with ticket 3. */
-export function deskStore(options: object = {}) {
+export function deskStore(options: object = {}, firstTitle = 't1') {
   const events = { Noted: t.strict({ to: t.string }), Audited: t.strict({ text: t.string }) };
   const store = createStore({ tables: { ...deskTables, ...sessionTables() }, events, ...options });
   store.transact((tx) => {
     for (const id of ['a', 'b']) tx.projects.insert({ id, budget: 100 });
     for (const user of ['ada', 'boss', 'bob']) tx.members.insert({ project: user === 'bob' ? 'b' : 'a', user });
-    for (const row of [ticket(1), ticket(2), ticket(3, 'b')]) tx.tickets.insert(row);
+    for (const row of [ticket(1, 'a', firstTitle), ticket(2), ticket(3, 'b')]) tx.tickets.insert(row);
   });
   return store;
 }
@@ -66,13 +66,21 @@ export function servedDesk(options: object = {}, store = deskStore()) {
   return { store, handler, errors, as: (user: string) => callerOf(handler, user) };
 }
 
-function callerOf(handler: ServerHandler, user: string) {
+/** Reads JSON of the wire, untyped. */
+function parse(text: string): ReturnType<typeof JSON.parse> {
+  return fromWire(JSON.parse(text));
+}
+
+type KeyOf = (table: string, row: Row) => readonly unknown[];
+type Row = Record<string, unknown>;
+
+export function callerOf(handler: ServerHandler, user: string, keyOf: KeyOf = (_, row) => [row['id']]) {
   const authorization = `Bearer ${user}`;
   const post = (path: string, body: unknown) =>
     handler(postRequest(body, { authorization }, `http://desk.test/${path}`));
   const get = (path: string, headers: Record<string, string> = {}) =>
     handler(new Request(`http://desk.test/${path}`, { headers: { authorization, ...headers } }));
-  const bodyOf = async (response: Promise<Response>) => fromWire(await (await response).json()) as any;
+  const bodyOf = async (response: Promise<Response>) => parse(await (await response).text());
   return {
     post,
     get,
@@ -83,17 +91,22 @@ function callerOf(handler: ServerHandler, user: string) {
     /** With `from`, it closes that stream and resumes where it was. */
     async sync(subscriptions: readonly object[], from?: Mirror, more: object = {}) {
       await from?.close();
-      return new Mirror(await post('sync', { subscriptions, resume: from?.resume, ...more }), subscriptions, from);
+      return new Mirror(
+        await post('sync', { subscriptions, resume: from?.resume, ...more }),
+        subscriptions,
+        keyOf,
+        from,
+      );
     },
   };
 }
 
 /** Reads a stream of NDJSON. `next` returns undefined at its end. */
-export function linesOf(response: Response) {
+function linesOf(response: Response) {
   const reader = response.body!.getReader();
   const decoder = new TextDecoder();
   let text = '';
-  async function next(): Promise<any> {
+  async function next() {
     while (!text.includes('\n')) {
       const { done, value } = await reader.read();
       if (done) return undefined;
@@ -101,21 +114,24 @@ export function linesOf(response: Response) {
     }
     const line = text.slice(0, text.indexOf('\n'));
     text = text.slice(line.length + 1);
-    return fromWire(JSON.parse(line));
+    return parse(line);
   }
   return { next, close: () => reader.cancel() };
 }
 
-/** The least that a client of the sync stream does, for tables whose key is `id`. */
-export class Mirror {
-  rows: Record<string, Map<unknown, any>>;
+const idOf = (key: unknown) => JSON.stringify(toWire(key));
+
+/** The least that a client of the sync stream does. */
+class Mirror {
+  rows: Record<string, Map<string, Row>>;
   results: Record<number, unknown> = {};
-  resume: any;
+  resume!: { owner: string; token: string; subscriptions: readonly object[] };
   readonly #lines;
 
   constructor(
     response: Response,
     readonly subscriptions: readonly object[],
+    readonly keyOf: KeyOf,
     from?: Mirror,
   ) {
     this.#lines = linesOf(response);
@@ -129,8 +145,9 @@ export class Mirror {
     const { type, start, token, put = {}, delete: deleted = {}, results } = message;
     if (type === 'state') this.rows = {};
     this.resume = { owner: start?.owner ?? this.resume.owner, token, subscriptions: this.subscriptions };
-    for (const name in put) for (const row of put[name]) (this.rows[name] ??= new Map()).set(row.id, row);
-    for (const name in deleted) for (const [id] of deleted[name]) this.rows[name]!.delete(id);
+    for (const name in put)
+      for (const row of put[name]) (this.rows[name] ??= new Map()).set(idOf(this.keyOf(name, row)), row);
+    for (const name in deleted) for (const key of deleted[name]) this.rows[name]!.delete(idOf(key));
     Object.assign(this.results, results);
     return message;
   }

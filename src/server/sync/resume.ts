@@ -32,7 +32,7 @@ export function canResumeFrom({ lineage, offset }: Position, store: ReadParts['s
   return lineage === store.lineage && offset >= store.lastErasure;
 }
 
-/** Finds out what a client holds, by running its old subscriptions on the state of its token. Undefined if it cannot. */
+/** Finds what a client holds by running its old subscriptions on the state of its token. Undefined if it cannot. */
 export async function heldRows(
   parts: ResumeParts,
   resume: SyncResume,

@@ -4,6 +4,8 @@ import { host } from '../../../src/server/host.js';
 import { Turns } from '../../../src/server/reads/turns.js';
 import { deskAccess, deskStore, seen, servedDesk, ticket } from '../../support/served-desk.js';
 
+type Agent = { id: string; team?: string };
+
 const TICKETS = { from: 'tickets' };
 
 describe('access rules', () => {
@@ -57,7 +59,7 @@ describe('access rules', () => {
     expect((await as('ada').ask({ from: 'notes', with: { priced: true } })).status).toBe(403);
   });
 
-  it.each([() => undefined, (user: any) => ({ project: user.team }), (user: any) => user.team.name])(
+  it.each([() => undefined, ({ team }: Agent) => ({ project: team }), ({ team }: Agent) => team!.trim()])(
     'that fail show nothing, and are reported: %s',
     async (read) => {
       const { as, errors } = servedDesk({ access: { tickets: { read } } });
@@ -185,7 +187,9 @@ describe('GET changes and events', () => {
   });
 
   it('give the events that a rule allows, as server-sent events that resume by their id', async () => {
-    const { store, as } = servedDesk({ events: { Noted: (user: any, { data }: any) => data.to === user.id } });
+    const { store, as } = servedDesk({
+      events: { Noted: (user: Agent, { data }: { data: { to: string } }) => data.to === user.id },
+    });
     for (const to of ['ada', 'bob', 'ada'])
       store.transact((tx) => [tx.emit('Audited', { text: 'hidden' }), tx.emit('Noted', { to })]);
     const { lineage } = store;

@@ -56,7 +56,7 @@ describe('the sync stream', () => {
     store.transact((tx) => [1, 2, 3].map((id) => tx.notes.insert({ id, ticket: 1, author: 'bob', shared: id > 1 })));
     const queries = ['$has', '$hasNo'].map((has) => ({ ...TICKETS, where: { [has]: { notes: true } } }));
     const { mirror, first } = await synced(queries, {}, store);
-    expect([first.put.notes.map((row: any) => row.id), first.results]).toEqual([[2], { 1: [seen(2)] }]);
+    expect([first.put.notes.map((row: { id: number }) => row.id), first.results]).toEqual([[2], { 1: [seen(2)] }]);
     store.transact((tx) => tx.notes.delete(2));
     expect(await mirror.next()).toMatchObject({ put: { notes: [{ id: 3 }] }, delete: { notes: [[2]] } });
   });
@@ -166,7 +166,7 @@ describe('resuming', () => {
 
   type Synced = Awaited<ReturnType<typeof synced>>;
   const otherRules = { access: { ...deskAccess, tickets: { read: { project: 'a' }, hide: ['cost'] } } };
-  const changed = (change: (resume: any) => object) => (desk: Synced) => {
+  const changed = (change: (resume: { token: string }) => object) => (desk: Synced) => {
     Object.assign(desk.mirror.resume, change(desk.mirror.resume));
     return desk.as('ada');
   };
@@ -192,6 +192,26 @@ describe('resuming', () => {
     const caller = (await prepare(desk)) as ReturnType<Synced['as']>;
     const first = await (await caller.sync([TICKETS], desk.mirror)).next();
     expect([first.type, first.put]).toEqual(['state', { tickets: [seen(1), seen(2)] }]);
+  });
+
+  it('gives a fresh state if the old state has other rows than it had, as after a migration', async () => {
+    const { mirror } = await synced([TICKETS], {}, deskStore({ lineage: 'same' }));
+    const typeFrom = async (title: string) => {
+      const ada = servedDesk({}, deskStore({ lineage: 'same' }, title)).as('ada');
+      return (await (await ada.sync([TICKETS], mirror)).next()).type;
+    };
+    expect([await typeFrom('t1'), await typeFrom('migrated')]).toEqual(['delta', 'state']);
+  });
+
+  it('waits for a process that is behind the token', async () => {
+    const [ahead, behind] = [deskStore({ lineage: 'same' }), deskStore({ lineage: 'same' })];
+    ahead.transact((tx) => tx.tickets.delete(1));
+    const { mirror } = await synced([TICKETS], {}, ahead);
+    const waitFor = vi.spyOn(behind, 'waitFor');
+    const resumed = servedDesk({}, behind).as('ada').sync([TICKETS], mirror);
+    while (waitFor.mock.calls.length === 0) await turn();
+    behind.transact((tx) => tx.tickets.delete(1));
+    expect(await (await resumed).next()).toMatchObject({ type: 'delta', position: { offset: 2 } });
   });
 
   it('gives a fresh state to another user with the same rights', async () => {
