@@ -135,6 +135,7 @@ export default defineConfig({
       { find: /^memoir\/log\/shared$/, replacement: join(root, 'src/log-shared.ts') },
       { find: /^memoir\/control$/, replacement: join(root, 'src/control.ts') },
       { find: /^memoir\/query$/, replacement: join(root, 'src/query.ts') },
+      { find: /^memoir\/react$/, replacement: join(root, 'src/react.ts') },
       { find: /^memoir\/metrics$/, replacement: join(root, 'src/metrics.ts') },
       { find: /^memoir\/server$/, replacement: join(root, 'src/server.ts') },
       { find: /^memoir\/server\/node$/, replacement: join(root, 'src/server-node.ts') },
@@ -143,7 +144,21 @@ export default defineConfig({
   },
   // found while a browser is already running tests, a dependency would reload the page
   optimizeDeps: {
-    include: ['arktype', 'fast-check', 'fp-ts', 'io-ts', 'rxjs', 'valibot', 'zod', 'zod/mini', 'zod/v3'],
+    include: [
+      'arktype',
+      'fast-check',
+      'fp-ts',
+      'io-ts',
+      'react',
+      'react-dom',
+      'react-dom/client',
+      'react-dom/server',
+      'rxjs',
+      'valibot',
+      'zod',
+      'zod/mini',
+      'zod/v3',
+    ],
   },
   test: {
     maxWorkers: 2,

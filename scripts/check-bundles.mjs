@@ -52,6 +52,16 @@ const PROGRAMS = [
       store.live(queryOn({ tasks })('tasks', { where: { done: false } })).subscribe(([task]) => print(task.id));`,
   },
   {
+    entry: 'memoir/react',
+    above: 'memoir/core',
+    kBMax: 6, // with the package react, and without react-dom
+    prints: [0, 1, 3],
+    source: `
+      import { useCommand, useLive, useStatus } from 'memoir/react';
+      ${storeFrom('memoir/core')}
+      print(new Set([useCommand, useLive, useStatus]).size);`,
+  },
+  {
     entry: 'memoir/folds',
     above: 'memoir',
     kBMax: 5,

@@ -30,7 +30,7 @@ function lint(files: Readonly<Record<string, string>>): string[] {
 
 it('every folder of src belongs to a layer', () => {
   const folders = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  expect([...LAYERS, 'protocol', 'query', 'client', ...OUTER]).toEqual(
+  expect([...LAYERS, 'protocol', 'query', 'client', 'react', ...OUTER]).toEqual(
     expect.arrayContaining(folders.map(({ name }) => name)),
   );
 });
@@ -63,6 +63,16 @@ it('the protocol, which clients share with the server, may import neither a stor
   const files = ['codecs', 'log', ...forbidden].map((to) => [pathOf(to), `export type { A } from '../${to}/a.js';\n`]);
   expect(lint(Object.fromEntries(files))).toEqual(
     forbidden.map((to) => `${pathOf(to)}: no-restricted-imports`).toSorted(),
+  );
+});
+
+it('the hooks may import the core, and not the full store', () => {
+  const files = ['core', 'client', 'index', 'store/a'].map((to, i) => [
+    `src/react/imports-${i}.ts`,
+    `export type { A } from '../${to}.js';\n`,
+  ]);
+  expect(lint(Object.fromEntries(files))).toEqual(
+    [2, 3].map((i) => `src/react/imports-${i}.ts: no-restricted-imports`),
   );
 });
 

@@ -1,0 +1,41 @@
+import { map, type Observable } from 'rxjs';
+
+import type { Client, Synced } from '../client.js';
+import { MemoirError, type CoreStore, type Tables } from '../core.js';
+import type { Query } from '../query.js';
+
+/** One query on a client or on a local store. */
+export interface LiveSource {
+  /** True for a client, whose results can be loading. */
+  readonly isSynced: boolean;
+  /** A value that stays the same at least as long as nothing is written. */
+  stamp(): unknown;
+  peek(): Synced<unknown>;
+  live(): Observable<Synced<unknown>>;
+}
+
+/** @throws `OptionInvalid` */
+export function liveSource(source: unknown, query: Query): LiveSource {
+  const { peek, read } = (source ?? {}) as { readonly peek?: unknown; readonly read?: unknown };
+  if (typeof peek === 'function') return onClient(source as Client<Tables, unknown>, query);
+  if (typeof read !== 'function')
+    throw new MemoirError('OptionInvalid', 'useLive needs a client or a store: await openStore before you render');
+  if (typeof query !== 'function' || ('key' in query && !('page' in query)))
+    throw new MemoirError('OptionInvalid', 'useLive needs a query, with the values of its parameters');
+  return onStore(source as CoreStore<Tables>, query);
+}
+
+function onClient(client: Client<Tables, unknown>, query: Query): LiveSource {
+  // A client makes a new status whenever it has published results.
+  return { isSynced: true, stamp: () => client.status, peek: () => client.peek(query), live: () => client.live(query) };
+}
+
+function onStore(store: CoreStore<Tables>, query: Query): LiveSource {
+  const loaded = (value: unknown): Synced<unknown> => ({ value, isLoading: false });
+  return {
+    isSynced: false,
+    stamp: () => `${store.lineage} ${store.head}`,
+    peek: () => loaded(store.read(query)),
+    live: () => store.live(query).pipe(map(loaded)),
+  };
+}

@@ -1,0 +1,81 @@
+import { useCallback, useInsertionEffect, useRef, useState } from 'react';
+
+import type { Client } from '../client.js';
+import type { Tables } from '../core.js';
+import type { AnswerOf, InputOf } from '../fsm.js';
+
+/** What `useCommand` returns. */
+export interface CommandState<I extends readonly unknown[], A> {
+  /**
+   * Runs the command, and stays the same function from render to render. You may ignore its promise: a failure is in
+   * `error`, and is an unhandled rejection only if the component is gone by then.
+   */
+  readonly run: (...input: I) => Promise<A>;
+  /** True while a call waits for the server, or for the log of a durable store. */
+  readonly isPending: boolean;
+  /** Why a call has failed, until the next call. */
+  readonly error: Error | undefined;
+}
+
+type Body = (tx: unknown, ...input: readonly unknown[]) => unknown;
+
+interface Target {
+  run(name: string, input: unknown): Promise<unknown>;
+  transact(body: Body): { readonly result: unknown } | Promise<{ readonly result: unknown }>;
+}
+
+/**
+ * Returns a function that runs a command of a client, or a transaction on a local store, and the state of its calls.
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir/core';
+ * import { useCommand } from 'memoir/react';
+ * import { createElement } from 'react';
+ *
+ * const store = createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
+ *
+ * function Add() {
+ *   const { run, error } = useCommand(store, (tx, id: string) => tx.tasks.insert({ id }));
+ *   return createElement('button', { onClick: () => run('t1') }, error?.message ?? 'Add');
+ * }
+ * ```
+ */
+export function useCommand<S extends Tables, C, N extends keyof C & string>(
+  client: Client<S, C>,
+  name: N,
+): CommandState<[input: InputOf<C[N]>], AnswerOf<Pick<C, N>>>;
+export function useCommand<Tx, I extends readonly unknown[], A>(
+  store: { transact(body: (tx: Tx) => never): unknown },
+  body: (tx: NoInfer<Tx>, ...input: I) => A,
+): CommandState<I, A>;
+export function useCommand(target: object, command: unknown): CommandState<readonly unknown[], unknown> {
+  const [pending, setPending] = useState(0);
+  const [error, setError] = useState<Error>();
+  const latest = useRef({ target, command, isMounted: true });
+  // Unlike other effects, this one runs before those of children, and stays while Suspense hides the component.
+  useInsertionEffect(() => {
+    latest.current = { target, command, isMounted: true };
+    return () => void (latest.current.isMounted = false);
+  });
+
+  const run = useCallback((...input: readonly unknown[]) => {
+    setPending((count) => count + 1);
+    setError(undefined);
+    const result: Promise<unknown> = call(latest.current.target as Target, latest.current.command, input)
+      .finally(() => setPending((count) => count - 1))
+      .catch((thrown: unknown) => {
+        setError(thrown instanceof Error ? thrown : new Error(String(thrown), { cause: thrown }));
+        if (latest.current.isMounted) result.catch(() => undefined);
+        throw thrown;
+      });
+    return result;
+  }, []);
+  return { run, isPending: pending > 0, error };
+}
+
+async function call(target: Target, command: unknown, input: readonly unknown[]): Promise<unknown> {
+  if (typeof command === 'string') return target.run(command, input[0]);
+  return (await target.transact((tx) => (command as Body)(tx, ...input))).result;
+}
