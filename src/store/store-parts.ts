@@ -66,9 +66,12 @@ export interface StoreParts {
   readonly whenWritable: (() => void)[];
 }
 
-/** Call before the first transaction of a user. A store that only applies batches does not, and enforces nothing. */
+/**
+ * Call before the first transaction of a user; further calls do nothing. A store that only applies batches does not
+ * call it, and enforces nothing.
+ */
 export function prepareForWrites({ whenWritable }: StoreParts): void {
-  for (const prepare of whenWritable) prepare();
+  for (const prepare of whenWritable.splice(0)) prepare();
 }
 
 /** Creates the parts of a store and connects them. @param addFeatures returns the parts with those of the features */

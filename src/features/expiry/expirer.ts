@@ -55,11 +55,10 @@ export class Expirer {
 
   /** Lets the rows of these tables expire, too, as their definitions say. */
   enforce(definitions: ReadonlyMap<string, TableDefinition>): void {
-    const others = this.#tables.filter(({ name }) => !definitions.has(name));
     const added = [...definitions].flatMap(([name, { expires }]) =>
       expires === undefined ? [] : [new ExpiringTable(name, expiryIndexName(expires))],
     );
-    this.#tables = [...others, ...added].sort((a, b) => compareStrings(a.name, b.name));
+    this.#tables = [...this.#tables, ...added].sort((a, b) => compareStrings(a.name, b.name));
     if (!this.isActive) return;
     const { hooks } = this.#parts.transactions;
     // A transaction that expects a state must not find rows in it that have expired.

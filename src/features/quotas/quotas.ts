@@ -27,9 +27,8 @@ export class Quotas {
     this.#hooks = hooks;
   }
 
-  /** Replaces all limits by those of a store and its tables. */
+  /** Adds the limits of a store and its tables. */
   enforce(ofStore: Quota | undefined, definitions: ReadonlyMap<string, TableDefinition>): void {
-    this.clear();
     this.add(undefined, ofStore);
     for (const [name, { limits }] of definitions) this.add(name, limits);
   }

@@ -65,6 +65,20 @@ describe('an upgrade of a shared log', () => {
     await expect.poll(() => first.role).toBe('reader');
   });
 
+  it('keeps the limits of a table that was added before the process took over', async () => {
+    const medium = new BlockMedium();
+    const first = await open(medium, older, []);
+    const notes = table(t.strict({ id: t.string }), { primaryKey: 'id', limits: { rows: 1 } });
+    const second = (await open(medium, newer, [split()])).addTable('notes', notes);
+    await fill(first);
+    await first.close();
+    await expect.poll(() => second.now().addresses.size).toBe(3);
+    await second.transact((tx) => tx.notes.insert({ id: 'n1' }));
+    await expect(second.transact((tx) => tx.notes.insert({ id: 'n2' }))).rejects.toMatchObject({
+      reason: 'QuotaExceeded',
+    });
+  });
+
   it('lets the older release go on if it throws', async () => {
     const medium = new BlockMedium();
     const first = await open(medium, older, []);
