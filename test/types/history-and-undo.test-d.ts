@@ -1,7 +1,22 @@
 import * as t from 'io-ts';
 import { describe, expectTypeOf, it } from 'vitest';
 
-import { createStore, openStore, table, undoStacks, type LogPlan } from 'memoir';
+import {
+  createStore,
+  openStore,
+  table,
+  undoStacks,
+  type DurableStore,
+  type EventSchemas,
+  type LogPlan,
+  type ReadableStore,
+  type Store,
+  type Tables,
+  type Undone,
+  type UndoStacks,
+  type View,
+  type ViewOf,
+} from 'memoir';
 import { commandOn, createFsm } from 'memoir/fsm';
 
 const tables = { orders: table(t.strict({ id: t.string, cents: t.number }), { primaryKey: 'id' }) };
@@ -29,6 +44,12 @@ describe('the types of steps and searches', () => {
     });
   });
 
+  it('name the view of any store', () => {
+    expectTypeOf<ViewOf<typeof store>>().toEqualTypeOf<View<typeof tables>>();
+    expectTypeOf<ViewOf<ReadableStore<typeof tables>>>().toEqualTypeOf<View<typeof tables>>();
+    expectTypeOf<ViewOf<DurableStore<typeof tables, typeof events>>>().toEqualTypeOf<View<typeof tables>>();
+  });
+
   it('tell a search in a durable log, which returns a promise', () => {
     compiled('durable', async () => {
       const durable = await openStore({ tables, log });
@@ -49,6 +70,17 @@ describe('the types of undo', () => {
       expectTypeOf((await undoStacks(durable).undo('ada'))?.offset).toEqualTypeOf<number | undefined>();
       expectTypeOf(undoStacks(store).redo('ada')?.offset).toEqualTypeOf<number | undefined>();
     });
+  });
+
+  it('are inferred in code that is generic in the tables', () => {
+    compiled('generic', <S extends Tables, E extends EventSchemas>() => {
+      const inMemory: UndoStacks<S, E, Undone<S, E, unknown>> = undoStacks({} as Store<S, E>);
+      const durable: UndoStacks<S, E, Promise<Undone<S, E, unknown>>> = undoStacks({} as DurableStore<S, E>);
+      void [inMemory, durable];
+    });
+    expectTypeOf(undoStacks(store)).toEqualTypeOf<
+      UndoStacks<typeof tables, typeof events, Undone<typeof tables, typeof events, unknown>>
+    >();
   });
 
   it('refuse what cannot be undone, and an async `compensate`', () => {

@@ -2,7 +2,6 @@ import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { isThenable } from '../../platform/promises.js';
-import type { CoreReadableStore } from '../../store/store-types.js';
 import { ChosenBatch } from './undo-transaction.js';
 import type { UndoMethod, Undone, UndoOptions } from './undo-types.js';
 import { ActorStacks, WRITTEN_BATCHES, type Stacks, type WrittenBatches } from './actor-stacks.js';
@@ -50,11 +49,11 @@ export interface UndoStacks<S extends Tables, E extends Events, R> {
  * ```
  */
 export function undoStacks<S extends Tables, E extends Events = NoEvents>(
-  store: CoreReadableStore<S, E> & UndoMethod<S, E, false>,
+  store: UndoMethod<S, E, false>,
   options?: { readonly from?: number },
 ): UndoStacks<S, E, Undone<S, E, unknown>>;
 export function undoStacks<S extends Tables, E extends Events = NoEvents>(
-  store: CoreReadableStore<S, E> & UndoMethod<S, E, true>,
+  store: UndoMethod<S, E, true>,
   options?: { readonly from?: number },
 ): UndoStacks<S, E, Promise<Undone<S, E, unknown>>>;
 export function undoStacks(store: object, options: { readonly from?: number } = {}): unknown {
