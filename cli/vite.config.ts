@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 
 import { defineConfig, type Plugin } from 'vite';
@@ -10,6 +10,10 @@ const sqlParser: Plugin = {
   generateBundle() {
     const source = readFileSync(createRequire(import.meta.url).resolve('libpg-query/wasm/libpg-query.wasm'));
     this.emitFile({ type: 'asset', fileName: 'libpg-query.wasm', source });
+  },
+  // The parser's package has only its own license, not those of the C code that it was compiled from.
+  writeBundle({ dir }) {
+    appendFileSync(`${dir}/licenses.md`, `\n${readFileSync(new URL('parser-licenses.md', import.meta.url), 'utf8')}`);
   },
 };
 

@@ -196,6 +196,11 @@ function checkBundle() {
     writeFileSync(join(alone, 'package.json'), '{"type":"module"}');
     run(process.execPath, [join(alone, 'memoir.js'), '--help']);
   });
+  check('it has the licenses of the code within the SQL parser', () => {
+    const licenses = readFileSync(join(folder, 'node_modules/memoir/dist/cli/licenses.md'), 'utf8');
+    for (const name of ['libpg-query', 'libpg_query', 'PostgreSQL'])
+      if (!licenses.includes(`## ${name} `)) throw new Error(`licenses.md lacks ${name}`);
+  });
   checkTypes('in a bundle for browsers');
   check("the README's program runs", () => {
     if (!run(process.execPath, ['readme.js']).includes('urgent at 1: ')) throw new Error('it printed something else');
