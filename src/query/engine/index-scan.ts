@@ -12,6 +12,9 @@ type Leaf = Membership | Comparison;
 /** Lists in several fields of an index multiply. Beyond this many ranges, the later fields are left to the filter. */
 const RANGES_MAX = 1000;
 
+/** A lookup reads its ranges again for each key, so a long list is left to the filter. */
+const LOOKUP_RANGES_MAX = 64;
+
 /** Finding the start of a range takes about as long as reading this many rows. */
 const SEEK_COST = 4;
 
@@ -125,7 +128,8 @@ function prefixesOf(
       if (values === undefined) break;
       parts = [...new Map(values.map((value) => [idOf(value), { value }])).values()];
     }
-    if (prefixes.length > 1 && parts.length > 1 && prefixes.length * parts.length > RANGES_MAX) break;
+    const rangesMax = key.length > 0 ? LOOKUP_RANGES_MAX : prefixes.length > 1 ? RANGES_MAX : Infinity;
+    if (parts.length > 1 && prefixes.length * parts.length > rangesMax) break;
     prefixes = prefixes.flatMap((prefix) => parts.map((part) => [...prefix, part]));
     length++;
   }

@@ -86,6 +86,17 @@ describe('the planner', () => {
     expect(rowsRead((view) => paged.page(view, next))).toBe(202);
   });
 
+  it('does not look up each value of a long list again for each row that it joins', async () => {
+    const store = tracker(100);
+    await store.addIndex('issues', 'byTitle', ['title', 'points']);
+    const planOf = (length: number) => {
+      const points = { in: Array.from({ length }, (_, i) => i) };
+      return query('issues', { with: { sameTitle: { where: { points } } } }).explain(store.now());
+    };
+    expect(planOf(3)).toContain('scan byTitle [title = ?, 0] and 2 more');
+    expect(planOf(1000)).toContain('scan byTitle [title = ?]');
+  });
+
   it('reads a related row once, however many rows refer to it', () => {
     expect(rowsRead(query('issues', { groupBy: ['assignee.team'] }))).toBe(ISSUES + 90);
   });
