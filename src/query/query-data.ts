@@ -18,7 +18,8 @@ export interface SelectionData {
   readonly where?: ConditionData;
   readonly select?: readonly string[];
   readonly with?: Readonly<Record<string, true | SelectionData>>;
-  readonly groupBy?: readonly string[] | Readonly<Record<string, string>>;
+  /** Several named keys are a list with one in each item, because their order is that of the groups. */
+  readonly groupBy?: readonly (string | Readonly<Record<string, string>>)[] | Readonly<Record<string, string>>;
   readonly measures?: Readonly<Record<string, 'count' | Readonly<Record<string, string>>>>;
   readonly having?: ConditionData;
   /** One field in each item, because JSON does not promise to keep the order of properties. */

@@ -1,6 +1,7 @@
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { definitionOf } from '../codecs/definitions/table.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
+import { isPlainObject } from '../codecs/values/plain-data.js';
 import type { Readers } from '../projections/queries/view-types.js';
 import { readerOf } from './engine/run.js';
 import { catalogOf, lookUp, type Catalog } from './language/catalog.js';
@@ -133,7 +134,12 @@ function builderOf<S extends Tables, X>(catalog: Catalog): QueryBuilder<S, X> {
     const params: unknown[] = [];
     const [selection, data] = check(from, toData(given, from, OWN_LIMITS), (name) => params.push(name));
     if (params.length === 0) return createQuery(selection, data);
-    return Object.assign((values: Fields) => fromData(data, OWN_LIMITS, values), dataMembers(data));
+    const template = (values: unknown = {}): Query => {
+      if (isPlainObject(values)) return fromData(data, OWN_LIMITS, values);
+      const names = [...new Set(params)].join(', ');
+      throw invalidQuery('params', `the query is a template: first call it with a plain object of ${names}`);
+    };
+    return Object.assign(template, dataMembers(data));
   }
   function parse(data: unknown, given: ParseOptions = {}): Query {
     checkOptions('parse', given, ['params', ...Object.keys(LIMITS)]);

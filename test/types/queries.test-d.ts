@@ -48,6 +48,11 @@ describe('the result of a query', () => {
     expectTypeOf(user!.issuesByAssignee[0]!.reporter).toEqualTypeOf<User | null>();
   });
 
+  it('has a bigint as the sum of bigints, and a number as their average', () => {
+    const totals = query('issues', { measures: { all: { sum: 'cents' }, mean: { average: 'cents' } } });
+    expectTypeOf(totals(db)).toEqualTypeOf<{ readonly all: bigint | null; readonly mean: number | null }>();
+  });
+
   it('has the keys and measures of groups', () => {
     const teams = query('issues', {
       groupBy: { team: 'assignee.team', status: 'status' },

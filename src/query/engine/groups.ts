@@ -14,7 +14,8 @@ export interface Accumulator {
 }
 
 /**
- * Creates the accumulator of a measure. Sums are exact, and only their result is rounded.
+ * Creates the accumulator of a measure. Sums are exact, and only their result is rounded. Their values must be all
+ * numbers or all bigints.
  *
  * @example
  * ```ts
@@ -33,6 +34,8 @@ class Measured implements Accumulator {
   readonly #kind: MeasureKind;
   #count = 0;
   #sum: Sum = 0;
+  /** Replaces `#sum` if the values are bigints. */
+  #bigSum: bigint | undefined;
   #extreme: unknown = null;
   #distinct: Map<unknown, number> | undefined;
 
@@ -44,8 +47,10 @@ class Measured implements Accumulator {
     if (value === null || value === undefined) return;
     const kind = this.#kind;
     this.#count += sign;
-    if (kind === 'sum' || kind === 'average') this.#sum = addTo(this.#sum, value as number, sign);
-    else if (kind === 'countDistinct') {
+    if (kind === 'sum' || kind === 'average') {
+      if (typeof value === 'bigint') this.#bigSum = (this.#bigSum ?? 0n) + BigInt(sign) * value;
+      else this.#sum = addTo(this.#sum, value as number, sign);
+    } else if (kind === 'countDistinct') {
       const [counts, id] = [(this.#distinct ??= new Map<unknown, number>()), idOf(value)];
       const count = (counts.get(id) ?? 0) + sign;
       if (count === 0) counts.delete(id);
@@ -60,7 +65,9 @@ class Measured implements Accumulator {
     if (kind === 'count') return this.#count;
     if (kind === 'countDistinct') return this.#distinct?.size ?? 0;
     if (kind === 'min' || kind === 'max') return this.#extreme;
-    return this.#count === 0 ? null : totalOf(this.#sum) / (kind === 'sum' ? 1 : this.#count);
+    if (this.#count === 0) return null;
+    const total = this.#bigSum ?? totalOf(this.#sum);
+    return kind === 'sum' ? total : Number(total) / this.#count;
   }
 }
 

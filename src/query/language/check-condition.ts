@@ -24,9 +24,13 @@ const OPERATORS = 'eq ne in notIn lt lte gt gte startsWith endsWith contains ign
 const not = (of: Condition): Condition => ({ kind: 'not', of });
 const all = (of: readonly Condition[]): Condition => (of.length === 1 ? of[0]! : { kind: 'and', of });
 
-/** Checks a condition on rows. Its operators begin with `$`; a field that does so is written with one more. */
-export function checkWhere(scope: Scope, data: unknown, at: string, onParam: OnParam): Condition {
-  const check = (item: unknown, path: string): Condition => checkWhere(scope, item, path, onParam);
+/**
+ * Checks a condition on rows. Its operators begin with `$`; a field that does so is written with one more.
+ *
+ * @param isCaseless the `ignoreCase` of the operators around the condition
+ */
+export function checkWhere(scope: Scope, data: unknown, at: string, onParam: OnParam, isCaseless = false): Condition {
+  const check = (item: unknown, path: string): Condition => checkWhere(scope, item, path, onParam, isCaseless);
   const conditions = entriesOf(data, at).map(([name, item, path]): Condition => {
     if (name === '$and' || name === '$or')
       return { kind: name === '$or' ? 'or' : 'and', of: mapList(item, path, check) };
@@ -40,7 +44,7 @@ export function checkWhere(scope: Scope, data: unknown, at: string, onParam: OnP
       return all(tests);
     }
     if (/^\$(?!\$)/.test(name)) throw unknownName('operator', name, ['$and', '$or', '$not', '$has', '$hasNo'], path);
-    return checkField(fieldOf(scope, name.replace(/^\$/, ''), path), item, path, onParam);
+    return checkField(fieldOf(scope, name.replace(/^\$/, ''), path), item, path, onParam, isCaseless);
   });
   return all(conditions);
 }
@@ -57,7 +61,7 @@ export function isParam(data: unknown, path: string, onParam: OnParam): boolean 
 }
 
 /** Checks the condition on one field: a value, or an object of operators. */
-function checkField(field: Field, data: unknown, at: string, onParam: OnParam): Condition {
+function checkField(field: Field, data: unknown, at: string, onParam: OnParam, isCaseless: boolean): Condition {
   const { path, scope } = field;
   const types = typesOf(scope);
   const valueOf = (item: unknown, where: string, only?: string): Value => {
@@ -67,17 +71,18 @@ function checkField(field: Field, data: unknown, at: string, onParam: OnParam): 
     if (allowed.includes(typeOf(value)) || allowed.includes('plain')) return value;
     throw invalidQuery(where, `must be of the type ${[...new Set(allowed)].join(' or ')}, got ${show(value)}`);
   };
-  if (!isPlainObject(data) || tagOf(data) !== undefined) return { kind: 'in', path, values: [valueOf(data, at)] };
+  if (!isPlainObject(data) || tagOf(data) !== undefined)
+    return { kind: 'in', path, values: [valueOf(data, at)], ignoreCase: isCaseless };
   const flagOf = (item: unknown, where: string): boolean => valueOf(item, where, 'boolean') === true;
-  const ignoreCase = flagOf(data['ignoreCase'] ?? false, `${at}.ignoreCase`);
+  const ignoreCase = flagOf(data['ignoreCase'] ?? isCaseless, `${at}.ignoreCase`);
   const conditions = entriesOf(data, at).flatMap(([name, item, where]): Condition | [] => {
     const negated = (condition: Condition, isNot: boolean): Condition => (isNot ? not(condition) : condition);
     if (!OPERATORS.split(' ').includes(name)) throw unknownName('operator', name, OPERATORS.split(' '), where);
     if (name === 'ignoreCase') return [];
-    if (name === 'not') return not(checkField(field, item, where, onParam));
+    if (name === 'not') return not(checkField(field, item, where, onParam, ignoreCase));
     if (name === 'missing') return negated({ kind: 'in', path, values: [undefined] }, !flagOf(item, where));
     if (name === 'some' || name === 'every' || name === 'none') {
-      const inner = negated(checkElement(elementsOf(scope), item, where, onParam), name === 'every');
+      const inner = negated(checkElement(elementsOf(scope), item, where, onParam, ignoreCase), name === 'every');
       return negated({ kind: 'some', path, where: inner }, name !== 'some');
     }
     if (name === 'eq' || name === 'ne')
@@ -95,7 +100,9 @@ function checkField(field: Field, data: unknown, at: string, onParam: OnParam): 
   return all(conditions);
 }
 
-function checkElement(scope: Scope, data: unknown, at: string, onParam: OnParam): Condition {
+function checkElement(scope: Scope, data: unknown, at: string, onParam: OnParam, isCaseless: boolean): Condition {
   if (scope.shapes.length === 0) throw invalidQuery(at, 'needs a field with arrays');
-  return hasFields(scope) ? checkWhere(scope, data, at, onParam) : checkField({ path: [], scope }, data, at, onParam);
+  return hasFields(scope)
+    ? checkWhere(scope, data, at, onParam, isCaseless)
+    : checkField({ path: [], scope }, data, at, onParam, isCaseless);
 }

@@ -1,5 +1,6 @@
 import { show } from '../../platform/errors.js';
 import type { FieldShape, Shape } from '../../codecs/shapes/shape.js';
+import { isPlainObject } from '../../codecs/values/plain-data.js';
 import {
   ALWAYS,
   type Column,
@@ -24,7 +25,7 @@ const MEASURES = ['count', 'countDistinct', 'sum', 'average', 'min', 'max'];
 const LINKS_MAX = 8;
 
 /**
- * Checks the options of a query or of related rows. It turns their `orderBy` into the list of the data form.
+ * Checks the options of a query or of related rows. It turns their `orderBy` and `groupBy` into the data form.
  *
  * @param isOne true for a relation that leads to one row
  */
@@ -102,6 +103,24 @@ function assertSingle(scope: Scope, path: string): void {
   if (typesOf(scope).includes('object')) throw invalidQuery(path, 'needs single values, not lists or objects');
 }
 
+function assertNumeric(scope: Scope, path: string): void {
+  const types = typesOf(scope).filter((type) => type !== 'null');
+  if (!['number', 'bigint'].some((numeric) => types.every((type) => type === numeric)))
+    throw invalidQuery(path, 'needs a field with numbers, or one with bigints');
+}
+
+/** The sources of the keys of groups by name. Several named ones become a list in the data form, to keep their order. */
+function groupKeysOf(options: Options, at: string): ReturnType<typeof entriesOf> {
+  const { groupBy = [] } = options;
+  if (Array.isArray(groupBy))
+    return mapList(groupBy, at, (item, path) =>
+      isPlainObject(item) ? entriesOf(item, path) : [[item as string, item, path] as const],
+    ).flat();
+  const named = entriesOf(groupBy, at);
+  if (named.length > 1) options['groupBy'] = named.map(([name, source]) => ({ [name]: source }));
+  return named;
+}
+
 /** Returns the grouping, and the scope of the rows that it makes. */
 function checkGrouping(
   table: TableScope,
@@ -109,16 +128,13 @@ function checkGrouping(
   at: string,
   onParam: OnParam,
 ): { readonly group: Grouping; readonly scope: Scope } {
-  const { groupBy = [], measures: given = {}, having = {} } = options;
+  const { measures: given = {}, having = {} } = options;
   const fields: FieldShape[] = [];
   const declare = (name: string, shapes: readonly Shape[], path: string): void => {
     if (fields.some((field) => field.name === name)) throw invalidQuery(path, 'is named twice');
     fields.push({ name, shape: { kind: 'union', branches: [...shapes, { kind: 'null' }] }, optional: false });
   };
-  const named = Array.isArray(groupBy)
-    ? mapList(groupBy, `${at}.groupBy`, (name, path) => [name as string, name, path] as const)
-    : entriesOf(groupBy, `${at}.groupBy`);
-  const keys = named.map(([name, source, path]) => {
+  const keys = groupKeysOf(options, `${at}.groupBy`).map(([name, source, path]) => {
     const { column, scope } = checkColumn(table, source, path);
     declare(name, scope.shapes, path);
     return { name, column };
@@ -128,12 +144,8 @@ function checkGrouping(
     const kind = (measure === 'count' ? measure : first?.[0]) as MeasureKind;
     if (!MEASURES.includes(kind) || more.length > 0) throw unknownName('measure', measure, MEASURES, path);
     const found = first && checkColumn(table, first[1], first[2]);
-    if (
-      (kind === 'sum' || kind === 'average') &&
-      !typesOf(found!.scope).every((type) => type === 'number' || type === 'null')
-    )
-      throw invalidQuery(path, 'needs a field with numbers');
-    declare(name, kind === 'min' || kind === 'max' ? found!.scope.shapes : [{ kind: 'number' }], path);
+    if (kind === 'sum' || kind === 'average') assertNumeric(found!.scope, path);
+    declare(name, /^(min|max|sum)/.test(kind) ? found!.scope.shapes : [{ kind: 'number' }], path);
     return { name, kind, ...(found && { column: found.column }) };
   });
   const scope: Scope = { shapes: [{ kind: 'record', name: '', fields }], named: table.named };

@@ -54,7 +54,7 @@ export interface Operators<T> {
   readonly startsWith?: Text<Single<T>>;
   readonly endsWith?: Text<Single<T>>;
   readonly contains?: Text<Single<T>>;
-  /** Compares strings in lower case, in the operators beside it. */
+  /** Compares strings in lower case, in the operators beside it and within those. */
   readonly ignoreCase?: Given<boolean>;
   /** Whether the field is absent. Null is a value. */
   readonly missing?: Given<boolean>;
@@ -134,7 +134,10 @@ interface TotalOptions<D extends Database, N> {
   readonly where?: Condition<D, N> | undefined;
   /** What is computed from the rows, by the name that it gets in the result. */
   readonly measures?: Readonly<
-    Record<string, 'count' | Measure<PathTo<Columns<D, N>, Scalar>, PathTo<Columns<D, N>, number>>>
+    Record<
+      string,
+      'count' | Measure<PathTo<Columns<D, N>, Scalar>, PathTo<Columns<D, N>, number> | PathTo<Columns<D, N>, bigint>>
+    >
   >;
 }
 
@@ -166,14 +169,18 @@ type GroupKeys<C, G> = G extends readonly string[]
     ? { [K in keyof G]: OrNull<TypeAt<C, G[K]>> }
     : unknown;
 
+type Summed<T> = T extends null ? null : T extends bigint ? bigint : number;
+
 /** @typeParam Empty null if there may be no rows */
 type Measured<C, M, Empty> = M extends object
   ? {
       [K in keyof M]: M[K] extends { readonly min: infer P } | { readonly max: infer P }
         ? OrNull<TypeAt<C, P>> | Empty
-        : M[K] extends { readonly sum: infer P } | { readonly average: infer P }
-          ? number | Extract<OrNull<TypeAt<C, P>>, null> | Empty
-          : number;
+        : M[K] extends { readonly sum: infer P }
+          ? Summed<OrNull<TypeAt<C, P>>> | Empty
+          : M[K] extends { readonly average: infer P }
+            ? number | Extract<OrNull<TypeAt<C, P>>, null> | Empty
+            : number;
     }
   : unknown;
 

@@ -36,7 +36,7 @@ export function querySchema(policy: Policy, schemas: Schemas): JsonObject {
     where: OBJECT,
     select: listOf(TEXT),
     with: OBJECT,
-    groupBy: { anyOf: [listOf(TEXT), OBJECT] },
+    groupBy: { anyOf: [listOf({ anyOf: [TEXT, OBJECT] }), OBJECT] },
     measures: OBJECT,
     having: OBJECT,
     orderBy: { anyOf: [listOf(OBJECT), OBJECT] },

@@ -41,6 +41,15 @@ describe('the data of a query', () => {
     );
   });
 
+  it('keep the order of named group keys, also if their properties are sorted on the way', () => {
+    const byTitle = query('issues', { groupBy: { title: 'title', points: 'points' }, limit: 2 });
+    const byPoints = query('issues', { groupBy: { points: 'points', title: 'title' }, limit: 2 });
+    const db = tracker(8).now();
+    expect(byTitle(db)).not.toEqual(byPoints(db));
+    expect(byTitle.key).not.toBe(byPoints.key);
+    expect(query.parse(JSON.parse(byTitle.key))(db)).toEqual(byTitle(db));
+  });
+
   it('do not change with the objects that they were made of', () => {
     const [ids, modified] = [[1], new Date(1000)];
     const found = query('issues', { where: { id: { in: ids }, modified }, select: ['id'] });

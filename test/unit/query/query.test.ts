@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { createStore, table } from 'memoir';
 import { groupBy, sum } from 'memoir/folds';
-import { param, queryOn } from 'memoir/query';
+import { param, queryOn, type Where } from 'memoir/query';
 import { describe, expect, it } from 'vitest';
 
 import { issue, query, tables, tracker } from '../../support/queries/tracker.js';
@@ -109,9 +109,47 @@ describe('a query', () => {
     expect(ids(query('issues', { where: { steps: { some: { text: 'b', done: true } } } })(db))).toEqual([]);
   });
 
+  it('ignores letter case within not and within conditions on elements', () => {
+    const store = tracker(2);
+    store.transact((tx) => tx.issues.update(1, { steps: [{ text: 'Ship', done: false }] }));
+    const found = (where: Where<typeof tables, 'issues'>) => ids(query('issues', { where })(store.now()));
+    expect(found({ title: { not: 'TITLE 0', ignoreCase: true } })).toEqual([1]);
+    expect(found({ title: { not: { endsWith: 'E 0' }, ignoreCase: true } })).toEqual([1]);
+    expect(found({ labels: { some: 'LABEL 1', ignoreCase: true } })).toEqual([1]);
+    expect(found({ steps: { some: { $or: [{ text: 'SHIP' }] }, ignoreCase: true } })).toEqual([1]);
+    expect(found({ labels: { some: { eq: 'LABEL 1', ignoreCase: false }, ignoreCase: true } })).toEqual([]);
+  });
+
+  it('sums bigints exactly, once and live', () => {
+    const store = tracker(3);
+    const totals = query('issues', {
+      groupBy: ['reporter'],
+      measures: { all: { sum: 'cents' }, mean: { average: 'cents' } },
+      having: { all: { ne: 0n } },
+    });
+    const results: unknown[] = [];
+    store.live(totals).subscribe((rows) => results.push(rows.map(({ all, mean }) => [all, mean])));
+    store.transact((tx) => [2n ** 70n, 1n].map((cents, id) => tx.issues.update(id, { cents })));
+    expect(totals(store.now())).toEqual([{ reporter: 0, all: 2n ** 70n + 1n, mean: 2 ** 69 }]);
+    store.transact((tx) => tx.issues.delete(0));
+    store.transact((tx) => tx.issues.update(2, { cents: -1n }));
+    expect(results).toEqual([[[null, null]], [[2n ** 70n + 1n, 2 ** 69]], [[1n, 1]], []]);
+  });
+
+  it('refuses to sum a field with both numbers and bigints', () => {
+    const mixed = table(t.strict({ id: t.Int, n: t.union([t.number, t.bigint]) }), { primaryKey: 'id' });
+    const parse = () => queryOn({ mixed }).parse({ from: 'mixed', measures: { all: { sum: 'n' } } });
+    expect(parse).toThrow('needs a field with numbers, or one with bigints');
+  });
+
   it('keeps a measure called __proto__ as a field', () => {
     const counted = query.parse(JSON.parse('{"from":"users","measures":{"__proto__":"count"}}'));
     expect(Object.entries(counted(tracker(0).now()) as object)).toEqual([['__proto__', 100]]);
+  });
+
+  it('says that it has parameters if it gets a view before their values', () => {
+    const template = query('issues', { where: { id: param('id') }, limit: param('count') });
+    expect(() => template(tracker(0).now() as never)).toThrow('first call it with a plain object of count, id');
   });
 
   it('says what it needs if it gets no view', () => {
