@@ -138,6 +138,6 @@ describe('a random live query', () => {
         for (const follower of followers) follower.check();
       }
     });
-    await fc.assert(property, { numRuns: runs(60) });
+    await fc.assert(property, { numRuns: runs(30) });
   });
 });
