@@ -11,6 +11,7 @@ import type { Row } from '../../../../src/codecs/definitions/index-definition.js
 import type { Key } from '../../../../src/codecs/keys/key.js';
 import { checkAgainstRows } from '../../../../src/features/consistency/check-against-rows.js';
 import type { TableIndex } from '../../../../src/projections/indexes/table-index.js';
+import type { EntryPosition } from '../../../../src/projections/indexes/tree/leaf-storage.js';
 
 interface Entry {
   readonly slot: number;
@@ -23,10 +24,22 @@ interface Entry {
 /** An index with these entries. Its key is the field `k`. */
 function indexOf(entries: readonly Entry[]): TableIndex {
   const current = entries.filter(({ removed }) => removed === Infinity);
+  const partitions = entries
+    .filter(({ removed }) => removed < Infinity)
+    .map(({ slot, key, added, removed }) => ({
+      leaves: [{ start: 0, count: 1, columns: { lifetimes: [added, removed], slots: [slot] } }],
+      keyAt: () => key,
+    }));
   return {
     plan: { name: 'byK' },
-    tree: { entries: () => current.map(({ added }, ref) => [ref, added]) },
-    history: { entries: () => entries.filter(({ removed }) => removed < Infinity) },
+    tree: {
+      seek: () => undefined,
+      next: (position: EntryPosition) => position.at++,
+      isAtEnd: ({ at }: EntryPosition) => at === current.length,
+      refAt: ({ at }: EntryPosition) => at,
+      addedAt: ({ at }: EntryPosition) => current[at]!.added,
+    },
+    history: { contents: { levels: [partitions], pending: { chunks: [] } } },
     slotOf: (ref: number) => current[ref]!.slot,
     fullKey: (ref: number) => current[ref]!.key,
     keysOf: ({ k }: Row) => (k === undefined ? [] : [[k]]),
