@@ -4,7 +4,7 @@ import { MemoirError, type Position, type Tables } from '../core.js';
 import type { Commands } from '../fsm.js';
 import { callInfo, sequenceId } from '../protocol/caller.js';
 import { inputReader } from '../protocol/command-input.js';
-import type { CommandsResponse } from '../protocol/commands.js';
+import type { CommandsResponse, Refusal } from '../protocol/commands.js';
 import type { Problem } from '../protocol/problem.js';
 import type { SyncMessage, SyncRequest } from '../protocol/sync.js';
 import { fromWire, toWire } from '../protocol/wire-values.js';
@@ -18,7 +18,7 @@ import { RetryLoop, type Attempt } from './retry-loop.js';
 import { collectRows, resumeFrom, stateAfter, type Subscribed } from './server-state.js';
 import { ClientStorage } from './storage.js';
 import { Subscriptions } from './subscriptions.js';
-import { linesOf, poster, ServerError, type Post } from './transport.js';
+import { isUnreadable, linesOf, poster, ServerError, type Post } from './transport.js';
 
 /**
  * Connects to a server of `memoir/server`. It returns at once, and reaches the server in the background, again and
@@ -46,6 +46,14 @@ type AnyOptions = ConnectOptions<Tables, Readonly<Record<string, object>>>;
 /** A browser fires `online` here when it may have a network again. */
 const host = globalThis as Partial<Pick<EventTarget, 'addEventListener' | 'removeEventListener'>>;
 
+const ROWS_DO_NOT_FIT: Problem = {
+  title: 'Conflict',
+  status: 409,
+  code: 'SchemaIncompatible',
+  reason: 'ClientTooOld',
+  detail: "the server's rows do not fit the keys and indexes of the client's tables: reload the page",
+};
+
 class SyncedClient<S extends Tables, C> implements Client<S, C> {
   readonly #options: AnyOptions;
   readonly #onError: (error: unknown) => void;
@@ -67,6 +75,8 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
   readonly #opened: Promise<void>;
   #connection: ClientStatus['connection'] = 'connecting';
   #isPaused = false;
+  /** False if a request was too large with it: it repeats the queries of the last stream. */
+  #sendsResume = true;
   #isPublishing = false;
   #isPublishDue = false;
   #closed: Promise<void> | undefined;
@@ -116,8 +126,9 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
       if (this.#closed !== undefined) throw closedError();
       const command = this.#commands.get(name);
       if (command === undefined) throw new MemoirError('OptionInvalid', `there is no command ${JSON.stringify(name)}`);
-      command.read(given);
-      const input: unknown = JSON.parse(JSON.stringify(toWire(given)));
+      const checked = command.read(given);
+      // JSON has no undefined, so the default of the schema is sent in its place.
+      const input: unknown = JSON.parse(JSON.stringify(toWire(given === undefined ? checked : given)));
       const version = command.options.version ?? 1;
       this.#replica.showNew(
         this.#queue.add(
@@ -154,8 +165,9 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
   }
 
   close({ forget = false } = {}): Promise<void> {
-    if (this.#closed !== undefined) return this.#closed;
-    this.#closed = this.#opened.then(() => this.#storage?.close(forget));
+    const closed = this.#closed;
+    this.#closed = Promise.allSettled([this.#opened, closed]).then(() => this.#storage?.close(forget));
+    if (closed !== undefined) return this.#closed;
     host.removeEventListener?.('online', this.#onOnline);
     this.disconnect();
     this.#subscriptions.close();
@@ -170,7 +182,12 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
   async #openStorage(): Promise<void> {
     await this.#storage?.open(this.#queue.client, (state, rows) => {
       if (this.#closed !== undefined) return;
-      this.#replica.advance(state, rows, true);
+      try {
+        this.#replica.advance(state, rows, true);
+      } catch {
+        // A release with other tables has stored the rows. The server's state replaces them.
+        return;
+      }
       this.#subscriptions.keep(state.subscriptions);
     });
     this.#publish();
@@ -195,28 +212,53 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
   }
 
   /** Reads one stream until it fails. */
-  async #receive({ signal, heard }: Attempt): Promise<boolean> {
+  async #receive({ signal, heard, succeeded }: Attempt): Promise<boolean> {
     await this.#opened;
     signal.throwIfAborted();
-    const { state } = this.#replica;
     const subscriptions = this.#subscriptions.all;
+    for await (const lines of linesOf((await this.#openStream(subscriptions, signal)).body!)) {
+      signal.throwIfAborted();
+      heard();
+      const messages = lines.map((line) => fromWire(JSON.parse(line)) as SyncMessage);
+      if (this.#apply(messages, subscriptions)) {
+        succeeded();
+        this.#sendsResume = true;
+        this.#setConnection('online');
+      }
+      for (const message of messages) {
+        if (message.type !== 'error') continue;
+        if (message.subscription === undefined) throw new ServerError(message.problem);
+        this.#subscriptions.fail(subscriptions[message.subscription]!.key, new ServerError(message.problem));
+      }
+    }
+    throw new Error('the stream has ended');
+  }
+
+  /** If the server cannot read the request, the next one is smaller. */
+  async #openStream(subscriptions: readonly Subscribed[], signal: AbortSignal): Promise<Response> {
+    const state = this.#sendsResume ? this.#replica.state : undefined;
     const request: SyncRequest = {
       subscriptions: subscriptions.map(({ data }) => data),
       ...(state && { resume: resumeFrom(state) }),
       clients: [...new Set([this.#queue.client, ...this.#queue.all.map(({ client }) => client)])],
       user: this.#options.user.id,
     };
-    for await (const lines of linesOf((await this.#post('sync', request, signal)).body!)) {
-      signal.throwIfAborted();
-      const messages = lines.map((line) => fromWire(JSON.parse(line)) as SyncMessage);
-      if (!messages.some((message) => message.type === 'error' && message.subscription === undefined)) heard();
-      this.#apply(messages, subscriptions);
+    try {
+      return await this.#post('sync', request, signal);
+    } catch (error) {
+      if (!(error instanceof ServerError) || !isUnreadable(error.problem) || signal.aborted) throw error;
+      const { limit } = error.problem;
+      const countMax = limit?.name === 'subscriptionsPerConnection' ? limit.value : undefined;
+      if (countMax === undefined && state !== undefined) {
+        this.#sendsResume = false;
+        this.#receiver.renew();
+      } else this.#subscriptions.shed(error, countMax);
+      throw error;
     }
-    throw new Error('the stream has ended');
   }
 
-  /** Applies the messages that have arrived together in one step. @throws `ServerError` at the end of the stream */
-  #apply(messages: readonly SyncMessage[], subscriptions: readonly Subscribed[]): void {
+  /** Applies the messages that have arrived together in one step. Returns false if none of them has a state. */
+  #apply(messages: readonly SyncMessage[], subscriptions: readonly Subscribed[]): boolean {
     const rows: ServerRows = new Map();
     let { state } = this.#replica;
     for (const message of messages) {
@@ -225,31 +267,20 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
       state = stateAfter(state, message, subscriptions);
       collectRows(rows, message, this.#options.tables);
     }
-    if (state !== undefined && state !== this.#replica.state) {
-      const isWhole = messages.some(({ type }) => type === 'state');
-      this.#advance(state, rows, isWhole);
-    }
-    for (const message of messages) {
-      if (message.type !== 'error') continue;
-      if (message.subscription === undefined) throw new ServerError(message.problem);
-      this.#subscriptions.fail(subscriptions[message.subscription]!.key, new ServerError(message.problem));
-    }
-  }
-
-  #advance(...[state, rows, isWhole]: Parameters<ClientReplica['advance']>): void {
+    if (state === undefined || state === this.#replica.state) return false;
+    const isWhole = messages.some(({ type }) => type === 'state');
     try {
       this.#replica.advance(state, rows, isWhole);
     } catch (error) {
-      // The rows do not fit the client's tables.
       this.#onError(error);
-      throw error;
+      throw new ServerError(ROWS_DO_NOT_FIT);
     }
     this.#storage?.saveState(isWhole ? undefined : rows);
-    this.#setConnection('online');
+    return true;
   }
 
   /** Sends the next commands. Returns false if there are none. */
-  async #send({ signal, heard }: Attempt): Promise<boolean> {
+  async #send({ signal, succeeded }: Attempt): Promise<boolean> {
     await this.#opened;
     signal.throwIfAborted();
     const next = this.#queue.takeUnanswered(Date.now());
@@ -262,13 +293,26 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
       signal.throwIfAborted();
       this.#queue.answer(next.commands, outcomes);
     } catch (error) {
-      if (!(error instanceof ServerError) || ![400, 413].includes(error.problem.status) || signal.aborted) throw error;
-      this.#queue.split(next.commands, { code: error.problem.code, message: error.message });
+      const refusal = error instanceof ServerError && !signal.aborted && this.#lastingRefusal(error, next.commands);
+      if (refusal === false) throw error;
+      this.#queue.split(next.commands, refusal);
     }
-    heard();
+    succeeded();
     this.#replica.showCommands();
     this.#publish();
     return true;
+  }
+
+  /** False if the same commands may pass later, for example after a login or a reload. */
+  #lastingRefusal({ problem, message }: ServerError, commands: readonly QueuedCommand[]): Refusal | false {
+    const { code, reason, path = '' } = problem;
+    if (isUnreadable(problem)) return { code, message };
+    const command = commands[Number(path.split('.')[1])];
+    if (command === undefined || needOf(problem) !== 'reload') return false;
+    // An earlier release has stored it, so the page has been reloaded already.
+    const own = this.#commands.get(command.name);
+    const isObsolete = own === undefined || (reason === 'ClientTooOld' && (own.options.version ?? 1) > command.version);
+    return isObsolete && { code, message, data: describe(command) };
   }
 
   #setConnection(connection: ClientStatus['connection']): void {

@@ -12,8 +12,10 @@ const SILENCE_MS_MAX = 2.5 * HEARTBEAT_MS;
 /** One use of the network. */
 export interface Attempt {
   readonly signal: AbortSignal;
-  /** Call when the server has answered. */
+  /** Call when bytes have arrived. */
   readonly heard: () => void;
+  /** Call when an answer of the server was of use. */
+  readonly succeeded: () => void;
 }
 
 /** Runs requests one after the other, and waits after each that fails. */
@@ -62,18 +64,15 @@ export class RetryLoop {
     const controller = (this.#controller = new AbortController());
     [this.#phase, this.#hasWork] = ['running', true];
     const isCurrent = (): boolean => this.#controller === controller;
-    const watch = (): void => this.#after(SILENCE_MS_MAX, () => controller.abort());
-    const heard = (): void => {
-      [this.#failures, this.problem] = [0, undefined];
-      watch();
-    };
+    const heard = (): void => this.#after(SILENCE_MS_MAX, () => controller.abort());
+    const succeeded = (): void => void ([this.#failures, this.problem] = [0, undefined]);
     try {
       // Calls of the same turn share a request.
       await Promise.resolve();
       while (isCurrent() && this.#hasWork) {
         this.#hasWork = false;
-        watch();
-        if (await this.#request({ signal: controller.signal, heard })) this.#hasWork = true;
+        heard();
+        if (await this.#request({ signal: controller.signal, heard, succeeded })) this.#hasWork = true;
       }
       if (!isCurrent()) return;
       clearTimeout(this.#timer);

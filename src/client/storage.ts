@@ -34,6 +34,10 @@ export class ClientStorage {
   readonly #parts: StorageParts;
   readonly #closing = new AbortController();
   #database: IndexedDb<Content> | undefined;
+  /** Tells the tabs that are open already whose commands are being stored. */
+  #announce: (() => void) | undefined;
+  /** The queues whose locks this tab waits for, or has got by waiting. */
+  readonly #watched = new Set<string>();
   /** Whether this tab writes the state, and whether all of it is still to be written. */
   #duty: 'none' | 'all' | 'changes' = 'none';
   #rows: ServerRows | undefined;
@@ -51,6 +55,11 @@ export class ClientStorage {
     await this.#lock(client, false);
     const database = await IndexedDb.open<Content>(this.#name, ['state', 'rows', 'commands']);
     this.#database = database;
+    const channel = new BroadcastChannel(this.#name);
+    channel.addEventListener('message', (event) => this.#watch(Reflect.get(event, 'data') as string));
+    this.#closing.signal.addEventListener('abort', () => channel.close());
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a channel has no such parameter
+    this.#announce = () => channel.postMessage(client);
     const [state, rows, commands] = await database.transact('readonly', (stores) =>
       Promise.all([
         answerTo(stores.state.get(STATE)),
@@ -61,7 +70,7 @@ export class ClientStorage {
     const orphans: QueuedCommand[][] = [];
     for (const other of new Set(commands.map((command) => command.client))) {
       if (await this.#lock(other, false)) orphans.push(await this.#commandsOf(other));
-      else this.#later(other, async () => this.#parts.adopt(await this.#commandsOf(other)));
+      else this.#watch(other);
     }
     if (state !== undefined) restore(state, new Map(rows.map((row) => [idOfRow(row), row])));
     for (const queue of orphans.sort((a, b) => (a[0]?.at ?? 0) - (b[0]?.at ?? 0))) this.#parts.adopt(queue);
@@ -93,11 +102,13 @@ export class ClientStorage {
 
   async close(forget: boolean): Promise<void> {
     await this.#written;
-    const database = this.#database;
-    this.#database = undefined;
-    if (forget) await database?.transact('readwrite', (stores) => Object.values(stores).map((store) => store.clear()));
-    database?.close();
-    this.#closing.abort();
+    this.#database?.close();
+    try {
+      // If it were only emptied, the other tabs would fill it again.
+      if (forget) await IndexedDb.delete(this.#name);
+    } finally {
+      this.#closing.abort();
+    }
   }
 
   #schedule(): void {
@@ -113,6 +124,8 @@ export class ClientStorage {
     if (database === undefined) return;
     const commands = this.#commands;
     this.#commands = new Map();
+    if (!database.isOpen) return;
+    if (commands.size > 0) this.#announce?.();
     const writeCommands = (stores: ObjectStores<Content>): void => {
       for (const [key, command] of commands)
         if (command === undefined) stores.commands.delete(key);
@@ -120,8 +133,8 @@ export class ClientStorage {
     };
     try {
       await database.transact('readwrite', (stores) => {
-        this.#writeState(stores);
         writeCommands(stores);
+        return this.#writeState(stores);
       });
     } catch (error) {
       this.#parts.onError(error);
@@ -133,22 +146,33 @@ export class ClientStorage {
     }
   }
 
-  #writeState(stores: ObjectStores<Content>): void {
+  async #writeState(stores: ObjectStores<Content>): Promise<void> {
     const { state, rows } = this.#parts.current();
     const changed = this.#rows;
     this.#rows = undefined;
     if (this.#duty === 'none' || state === undefined || (this.#duty === 'changes' && changed === undefined)) return;
-    if (this.#duty === 'all') stores.rows.clear();
-    for (const [id, one] of this.#duty === 'all' ? rows() : changed!)
+    const isWhole = this.#duty === 'all';
+    this.#duty = 'changes';
+    if (isWhole) stores.rows.clear();
+    // Another tab has dropped the rows to make room. With only the changed ones, the state would have gaps.
+    else if ((await answerTo(stores.state.get(STATE))) === undefined) return void (this.#duty = 'none');
+    for (const [id, one] of isWhole ? rows() : changed!)
       if (one.row === undefined) stores.rows.delete(id);
       else stores.rows.put(one, id);
     stores.state.put(state, STATE);
-    this.#duty = 'changes';
   }
 
   async #commandsOf(client: string): Promise<QueuedCommand[]> {
     const range = keysBetween(`${client}:`, `${client};`);
-    return (await this.#database?.transact('readonly', ({ commands }) => answerTo(commands.getAll(range)))) ?? [];
+    if (this.#database?.isOpen !== true) return [];
+    return this.#database.transact('readonly', ({ commands }) => answerTo(commands.getAll(range)));
+  }
+
+  /** Takes over the commands of another tab when it has closed. */
+  #watch(client: string): void {
+    if (this.#watched.has(client)) return;
+    this.#watched.add(client);
+    this.#later(client, async () => this.#parts.adopt(await this.#commandsOf(client)));
   }
 
   /** Acts when the tab that holds a lock has closed. */

@@ -79,6 +79,18 @@ export class Subscriptions {
     entry.live?.results.error(error);
   }
 
+  /**
+   * Call if the server cannot take all queries at once. Those without subscribers end. If there are none, the newest
+   * ones past a limit on their number fail, or else the largest one.
+   */
+  shed(error: unknown, countMax: number | undefined): void {
+    const entries = [...this.#entries.values()];
+    const unused = entries.filter(({ users }) => users === 0);
+    const largest = entries.toSorted((a, b) => b.key.length - a.key.length).slice(0, 1);
+    const excess = countMax === undefined ? largest : entries.slice(countMax);
+    for (const { key } of unused.length > 0 ? unused : excess) this.fail(key, error);
+  }
+
   /** Emits the results that have changed. Call it when rows, commands and state fit together. */
   publish(store: CoreStore<Tables>, state: ServerState | undefined): void {
     if (state?.subscriptions !== this.#state?.subscriptions)

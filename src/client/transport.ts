@@ -22,6 +22,11 @@ export class ServerError extends Error {
   }
 }
 
+/** True if a request can never pass as it is. The 400 of a proxy does not say that: it may be about a cookie. */
+export function isUnreadable({ status, reason }: Problem): boolean {
+  return status === 413 || reason === 'RequestInvalid';
+}
+
 /** Sends JSON to a route of the server. @throws (rejects) `ServerError` unless the status is 200 */
 export type Post = (path: string, body: unknown, signal: AbortSignal | undefined) => Promise<Response>;
 

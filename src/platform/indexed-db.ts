@@ -37,7 +37,10 @@ interface Connection extends Listening<'versionchange'> {
 }
 
 interface Host {
-  readonly indexedDB?: { open(name: string, version: number): Request<Connection> };
+  readonly indexedDB?: {
+    open(name: string, version: number): Request<Connection>;
+    deleteDatabase(name: string): Request<undefined>;
+  };
   readonly IDBKeyRange: { bound(lower: Key, upper: Key): KeyRange };
 }
 
@@ -64,12 +67,27 @@ export function answerTo<A>(request: Request<A>): Promise<A> {
 export class IndexedDb<V> {
   readonly #connection: Connection;
   readonly #names: readonly string[];
+  #isOpen = true;
 
   private constructor(connection: Connection, names: readonly string[]) {
     this.#connection = connection;
     this.#names = names;
     // An open connection would block the tab that deletes the database.
-    connection.addEventListener('versionchange', () => connection.close());
+    connection.addEventListener('versionchange', () => this.close());
+  }
+
+  /** False after `close`, and once any tab deletes the database. */
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  /** Deletes a database, and closes it in all tabs. */
+  static async delete(name: string): Promise<void> {
+    try {
+      if (host.indexedDB !== undefined) await answerTo(host.indexedDB.deleteDatabase(name));
+    } catch (error) {
+      throw refusal(error);
+    }
   }
 
   /** Opens a database, and creates it with these object stores if it is new. */
@@ -116,6 +134,7 @@ export class IndexedDb<V> {
   }
 
   close(): void {
+    this.#isOpen = false;
     this.#connection.close();
   }
 }

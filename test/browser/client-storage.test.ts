@@ -1,6 +1,9 @@
+import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { query, servedDesk, watch, type Link } from '../support/synced-desk.js';
+import { commandOn } from '../../src/fsm.js';
+import { IndexedDb } from '../../src/platform/indexed-db.js';
+import { deskCommands, deskTables, query, servedDesk, watch, type Link } from '../support/synced-desk.js';
 
 const all = query('tickets', { select: ['votes', 'note'] });
 const offline: Link = () => Promise.reject(new Error('offline'));
@@ -18,7 +21,13 @@ async function storedDesk(link?: Link) {
   await expect.poll(() => first.seen.last().isLoading).toBe(false);
   // This resolves after the storage has been written to, so the tab has begun to write the state.
   await first.client.run('comment', 't1');
-  return { ...desk, tabOf, first: first.client, votes: () => desk.store.now().tickets.get('t1')!.votes };
+  return { ...desk, storage, tabOf, first: first.client, votes: () => desk.store.now().tickets.get('t1')!.votes };
+}
+
+declare const indexedDB: { databases(): Promise<{ name: string }[]> };
+
+async function databasesOf(storage: string) {
+  return (await indexedDB.databases()).map(({ name }) => name).filter((name) => name.includes(storage));
 }
 
 it('shows the stored rows and commands without a network, and a later tab sends the commands once', async () => {
@@ -77,4 +86,73 @@ it('replaces the stored rows after an erasure, keeps users apart, and forgets at
     await expect.poll(() => client.status.connection).toBe('offline');
     expect(seen.last()).toEqual({ value: [], isLoading: true });
   }
+});
+
+it('takes over the commands of a tab that has made them after this one opened', async () => {
+  const { first, tabOf, votes } = await storedDesk();
+  const second = tabOf();
+  await second.client.run('vote', 't2');
+  second.client.disconnect();
+  second.client.run('vote', 't1').catch(ignore);
+  await second.client.close();
+  await expect.poll(() => [votes(), first.status.waiting]).toEqual([1, []]);
+});
+
+it.each(['first', 'second'] as const)('forgets at a logout in the %s of two tabs', async (leaving) => {
+  const { first, tabOf, storage } = await storedDesk();
+  const second = tabOf().client;
+  await second.run('vote', 't2');
+  const [gone, staying] = leaving === 'first' ? [first, second] : [second, first];
+  await gone.close({ forget: true });
+  expect(await staying.run('vote', 't1')).toBe(1);
+  await staying.close();
+  expect(await databasesOf(storage)).toEqual([]);
+});
+
+it('forgets after it was closed', async () => {
+  const { first, storage } = await storedDesk();
+  await first.close();
+  expect(await databasesOf(storage)).toHaveLength(1);
+  await first.close({ forget: true });
+  expect(await databasesOf(storage)).toEqual([]);
+});
+
+it('stores no state with gaps after another tab has dropped the rows to make room', async () => {
+  const { first, tabOf, storage } = await storedDesk();
+  const [name] = await databasesOf(storage);
+  const database = await IndexedDb.open<{ state: object; rows: object }>(name!, ['state', 'rows']);
+  await database.transact('readwrite', ({ state, rows }) => [state.clear(), rows.clear()]);
+  database.close();
+  await first.run('vote', 't1');
+  await first.close();
+  const { client, seen } = tabOf();
+  await client.run('vote', 't1');
+  expect(seen.last().value.map(({ votes }) => votes)).toEqual([2, 0, 0]);
+});
+
+it('sends stored commands if the stored rows do not fit the tables of a new release', async () => {
+  const { first, clientOf, storage, votes } = await storedDesk();
+  const comments = watch(first.live(query('comments')));
+  await expect.poll(() => comments.last().value.length).toBe(1);
+  first.disconnect();
+  first.run('vote', 't1').catch(ignore);
+  await first.close();
+  const next = clientOf('ada', { storage, tables: { tickets: deskTables.tickets } });
+  expect([await next.run('vote', 't1'), votes()]).toEqual([2, 2]);
+});
+
+it.each([
+  ['has removed', {}],
+  ['reads in another version', { vote: commandOn(deskTables).forUser()(t.number, () => null, { version: 2 }) }],
+])('reports a stored command that the new release %s, and sends the others', async (_, changed) => {
+  const { first, storage } = await storedDesk();
+  first.disconnect();
+  for (const name of ['comment', 'vote', 'comment'] as const) first.run(name, 't1').catch(ignore);
+  await first.close();
+  const commands = { comment: deskCommands.comment, ...changed };
+  const { store, clientOf } = servedDesk({ commands });
+  const errors: unknown[] = [];
+  await clientOf('ada', { storage, commands, onError: (error: unknown) => errors.push(error) }).run('comment', 't2');
+  expect(errors).toMatchObject([{ code: 'SchemaIncompatible', data: { name: 'vote', input: 't1' } }]);
+  expect(store.now().comments.size).toBe(3);
 });

@@ -1,6 +1,8 @@
-import { expect, it } from 'vitest';
+import * as t from 'io-ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { connect } from '../../../src/client.js';
+import { table } from '../../../src/index.js';
 import { deskTables, query, servedDesk, ticket, watch, type Link } from '../../support/synced-desk.js';
 
 const red = query('tickets', { where: { team: 'red' }, select: ['id', 'votes'] });
@@ -201,4 +203,49 @@ it('refuses wrong options, inputs and queries at once', async () => {
   await expect(client.run('__proto__' as never, 1 as never)).rejects.toMatchObject({ code: 'OptionInvalid' });
   expect(() => client.live((() => 1) as never)).toThrow(/memoir\/query/);
   expect(client.status.waiting).toEqual([]);
+});
+
+const byRank = (rank: number) => query('tickets', { where: { rank } });
+
+it('past the limit on subscriptions, ends the unused ones and then fails only the newest', async () => {
+  const client = servedDesk({ limits: { subscriptionsPerConnection: 2 } }).clientOf('ada', { lingerMs: 1e9 });
+  client.live(red).subscribe().unsubscribe();
+  const [third, second, first] = [3, 2, 1].map((rank) => watch(client.live(byRank(rank))));
+  expect(await client.run('vote', 't2')).toBe(1);
+  expect([third!.last().value.length, second!.last().value[0]!.votes]).toEqual([1, 1]);
+  expect(first!.error).toMatchObject({ problem: { limit: { name: 'subscriptionsPerConnection' } } });
+});
+
+it('fails only a query that is too large, and reconnects with one that fits into a request only once', async () => {
+  const client = servedDesk({ limits: { bodyBytes: 2000 } }).clientOf();
+  const [fitting, large] = [1200, 3000].map((length) =>
+    watch(client.live(query('tickets', { where: { team: { ne: 'x'.repeat(length) } } }))),
+  );
+  await client.run('vote', 't1');
+  client.reconnect();
+  await client.run('vote', 't1');
+  expect([fitting!.error, fitting!.last().value[0]!.votes]).toEqual([undefined, 2]);
+  expect(large!.error).toMatchObject({ problem: { limit: { name: 'bodyBytes' } } });
+});
+
+it('keeps its commands and queries while a proxy answers with 400', async () => {
+  let refusals = 4;
+  const link: Link = (_, send) =>
+    refusals-- > 0 ? Promise.resolve(new Response('Cookie Too Large', { status: 400 })) : send();
+  const client = servedDesk().clientOf('ada', {}, link);
+  const seen = watch(client.live(red));
+  expect([await client.run('vote', 't1'), seen.error]).toEqual([1, undefined]);
+});
+
+it('asks for a reload, and waits ever longer, if the rows do not fit its tables', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const Old = t.strict({ id: t.string, team: t.string });
+  const tables = { tickets: table(Old, { primaryKey: 'id', indexes: { byTeam: { on: ['team'], unique: true } } }) };
+  const errors: unknown[] = [];
+  const client = servedDesk().clientOf('ada', { tables, onError: (error: unknown) => errors.push(error) });
+  client.live(query('tickets')).subscribe();
+  for (let ms = 0; ms < 3000 || errors.length === 0; ms += 20) await vi.advanceTimersByTimeAsync(20);
+  expect(client.status.needs).toBe('reload');
+  expect(errors.length).toBeLessThan(8);
 });
