@@ -60,6 +60,12 @@ export interface QueryBuilder<S extends Tables, X = unknown> {
   parse(data: unknown, options?: ParseOptions): Query<unknown, Readers<S>>;
 }
 
+/** A `QueryBuilder` for tables whose types are not known. */
+export interface UntypedQueryBuilder {
+  (from: string, options?: object): Query | QueryTemplate<object>;
+  parse(data: unknown, options?: ParseOptions): Query;
+}
+
 const LIMITS = { depthMax: 24, valuesMax: 2000, charactersMax: 100_000 };
 
 /** The program's own queries may be of any size. The depth ends a cycle. */
@@ -95,7 +101,7 @@ export function queryOn<S extends Tables, const X extends StatedRelations<S> = R
 ): QueryBuilder<S, X> {
   checkOptions('queryOn', options, ['relations']);
   const definitions = entriesOf(tables, 'tables').map(([name]) => [name, definitionOf(name, tables[name]!)] as const);
-  return builderOf(catalogOf(definitions, options.relations ?? {}));
+  return builderOf(catalogOf(definitions, options.relations ?? {})) as QueryBuilder<S, X>;
 }
 
 /**
@@ -112,12 +118,12 @@ export function queryOn<S extends Tables, const X extends StatedRelations<S> = R
  * console.log(store.read(query.parse({ from: 'tasks' }))); // []
  * ```
  */
-export function queryOnView(view: object, tables: readonly string[], relations: object = {}): QueryBuilder<Tables> {
+export function queryOnView(view: object, tables: readonly string[], relations: object = {}): UntypedQueryBuilder {
   const definitions = tables.map((name) => [name, readerOf(view, name).statistics.definition] as const);
   return builderOf(catalogOf(definitions, relations));
 }
 
-function builderOf<S extends Tables, X>(catalog: Catalog): QueryBuilder<S, X> {
+function builderOf(catalog: Catalog): UntypedQueryBuilder {
   function check(from: unknown, copied: unknown, onParam: OnParam) {
     const table = lookUp(catalog, 'table', from, 'from');
     const selection = checkSelection(table, copied, table.name, onParam);

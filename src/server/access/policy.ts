@@ -1,7 +1,7 @@
 import { MemoirError } from '../../index.js';
 import type { Codec, DomainEvent, EventSchemas, Tables, View } from '../../index.js';
 import type { User } from '../../protocol/caller.js';
-import { queryOnView, selectionOf, type Condition, type Query, type QueryBuilder } from '../../query.js';
+import { queryOnView, selectionOf, type Condition, type Query, type UntypedQueryBuilder } from '../../query.js';
 import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';
@@ -33,9 +33,9 @@ export class Policy {
   readonly #options: AnyServeOptions;
   readonly #eventRules: ReadonlyMap<string, unknown>;
   /** On all tables, for rules. */
-  readonly #all: QueryBuilder<Tables>;
+  readonly #all: UntypedQueryBuilder;
   /** On the tables with rules, so that not even an error names the others. */
-  readonly #served: QueryBuilder<Tables>;
+  readonly #served: UntypedQueryBuilder;
 
   /** @throws `DefinitionInvalid` */
   constructor(store: ServerParts['store'], options: AnyServeOptions) {
@@ -66,7 +66,7 @@ export class Policy {
   /** Checks a query of a client. Its errors name nothing but the query and the served tables, so they are passed on. */
   parse(data: unknown): Query {
     try {
-      return this.#served.parse(data) as Query;
+      return this.#served.parse(data);
     } catch (error) {
       if (!(error instanceof MemoirError)) throw error;
       const { code, message: detail } = error;
@@ -98,7 +98,7 @@ export class Policy {
       if (read === undefined || hide === undefined) throw new Error('a function has returned undefined');
       const where = read === true ? {} : read === false ? { $or: [] } : read;
       // As `select`, the hidden fields are checked too: a misspelled one would hide nothing.
-      const query = this.#all(table, { where, select: hide } as never) as Query;
+      const query = this.#all(table, { where, select: hide });
       const selection = selectionOf(query);
       if (selection === undefined) throw new Error('a rule cannot have parameters');
       const hidden = selection.select!;

@@ -30,7 +30,7 @@ async function served() {
     security: [{ token: [] }],
     components: { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
   };
-  const { handler, post } = servedBank({ commands, openApi });
+  const { handler, post } = servedBank({ commands, openApi, access: { accounts: { read: true } } });
   const request = new Request('http://bank.test/openapi.json', { headers: { authorization: 'Bearer ada' } });
   return { post, document: await jsonOf(await handler(request)) };
 }
