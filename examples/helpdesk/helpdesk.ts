@@ -1,6 +1,8 @@
 import { effects, openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
+import { sessionTables } from 'memoir/server';
 
+import { addAnswer, addMessage } from './commands.js';
 import { agentFor, openCount } from './queries.js';
 import { events, tables, type Tx } from './tables.js';
 import { upgrades } from './upgrades.js';
@@ -26,7 +28,14 @@ export function openHelpdesk(dir: string, send: SendMail) {
         send({ to, subject: `Re: #${ticket} ${subject}`, text }, key),
     },
   });
-  return openStore({ tables, events, upgrades, effects: [mails], log: fileLog({ dir }) });
+  // In the session tables, the server records which commands have run.
+  return openStore({
+    tables: { ...tables, ...sessionTables() },
+    events,
+    upgrades,
+    effects: [mails],
+    log: fileLog({ dir }),
+  });
 }
 export type Helpdesk = Awaited<ReturnType<typeof openHelpdesk>>;
 
@@ -63,11 +72,8 @@ export async function claim(desk: Helpdesk, agent: string, ticket: number, ms = 
 export async function answer(desk: Helpdesk, agent: string, ticket: number, text: string): Promise<void> {
   await desk.transact(
     (tx) => {
-      const { customer, subject } = tx.tickets.update(ticket, { status: 'answered', agent });
+      addAnswer(tx, ticket, agent, text);
       tx.claims.delete(ticket);
-      addMessage(tx, ticket, agent, text);
-      const to = tx.customers.getOrThrow(customer).email;
-      tx.emit('TicketAnswered', { ticket, to, subject, text }, { stream: `ticket-${ticket}` });
     },
     { meta: { actor: agent } },
   );
@@ -100,11 +106,6 @@ export async function assign(desk: Helpdesk, ticket: number, topicOf: (subject: 
 export async function forget(desk: Helpdesk, email: string): Promise<void> {
   const customer = desk.now().customers.find('byEmail', email);
   if (customer !== undefined) await desk.erase({ table: 'customers', key: customer.id });
-}
-
-function addMessage(tx: Tx, ticket: number, by: string, text: string): void {
-  const last = tx.messages.last({ prefix: [ticket] })?.no ?? 0;
-  tx.messages.insert({ ticket, no: last + 1, by, text });
 }
 
 /** The largest number of tickets that were open at the same time, and the batch that opened the last of them. */

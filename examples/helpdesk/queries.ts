@@ -19,3 +19,12 @@ export const workload = query('messages', {
   measures: { messages: 'count', tickets: { countDistinct: 'ticket' } },
   orderBy: { messages: 'desc' },
 });
+
+/** What the page shows: the newest tickets, each with its customer and its last message. */
+export const board = query('tickets', {
+  with: { customer: { select: ['email'] }, messages: { orderBy: { no: 'desc' }, limit: 1 } },
+  orderBy: { id: 'desc' },
+  limit: 100,
+});
+
+export const allMessages = query('messages');

@@ -118,11 +118,11 @@ export class StoredLogChange implements LogChange {
     const view = { lineage, offset, reader: (name: string) => ({ scan: () => content.rowsOf(name) }) };
     const { ids, newest } = content;
     const state = { ...content.metadata!, ids, newest, unknown: new UnknownTables(), view };
-    const chunks: Uint8Array[] = [];
+    const chunks: Uint8Array<ArrayBuffer>[] = [];
     const written = new SnapshotContent();
     try {
       const encoded = encodeSnapshot(new SnapshotLayout(file.codec, file.schema), state);
-      for await (const chunk of inSlices(encoded, SLICE_MS, platform)) chunks.push(chunk);
+      for await (const chunk of inSlices(encoded, SLICE_MS, platform)) chunks.push(chunk as Uint8Array<ArrayBuffer>);
       const bytes = new Uint8Array(await new Blob(chunks).arrayBuffer());
       const verified = verifySnapshotBytes(readSnapshotHeader(bytes, this.#codecs), written);
       for await (const _ of inSlices(verified, SLICE_MS, platform));

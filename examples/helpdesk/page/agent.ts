@@ -1,0 +1,12 @@
+import { connect } from 'memoir/client';
+
+import { commands } from '../commands.js';
+import { tables } from '../tables.js';
+
+/** Each agent has a client of their own, as on two computers. Rows and waiting commands survive a reload. */
+export function connectAs(id: string) {
+  return connect({ url: '/api', tables, commands, user: { id }, headers: { 'x-agent': id }, storage: 'helpdesk' });
+}
+export type DeskClient = ReturnType<typeof connectAs>;
+
+export const nameOf = (id: string): string => id.charAt(0).toUpperCase() + id.slice(1);

@@ -1,0 +1,109 @@
+import { Rejection } from 'memoir/fsm';
+import { useCommand, useLive, useStatus } from 'memoir/react';
+import { useEffect, useState } from 'react';
+
+import { allMessages, board } from '../queries.js';
+import { nameOf, type DeskClient } from './agent.js';
+import { Card, type Ticket } from './card.js';
+
+const STATUSES = ['open', 'answered', 'closed'] as const;
+
+/** What one agent sees. */
+export function Desk({ agent, client }: { agent: string; client: DeskClient }) {
+  const { connection, waiting, position } = useStatus(client);
+  const { value: present, isLoading } = useLive(client, board);
+  // An answer gets the next number among the messages of its ticket. To show it at once, the client needs them.
+  useLive(client, allMessages);
+
+  const take = useCommand(client, 'take');
+  const answer = useCommand(client, 'answer');
+  const close = useCommand(client, 'close');
+  const reopen = useCommand(client, 'reopen');
+  const unsent = new Set(waiting.map(({ input }) => (input as { ticket: number }).ticket));
+
+  const isOffline = connection === 'offline';
+  const head = position?.offset ?? 1;
+  const [chosen, choose] = useState<number>();
+  const offset = isOffline ? undefined : chosen;
+  const past = usePastBoard(client, offset);
+  const error = take.error ?? answer.error ?? close.error ?? reopen.error ?? past.error;
+  const [dismissed, dismiss] = useState<Error>();
+
+  return (
+    <section aria-label={nameOf(agent)} className={offset === undefined ? connection : 'past'}>
+      <header>
+        <span className={`avatar ${agent}`}>{nameOf(agent)[0]}</span>
+        <h2>{nameOf(agent)}</h2>
+        <span role="status" className={connection}>
+          {connection}
+          {waiting.length > 0 && `, ${waiting.length} waiting`}
+        </span>
+        <button onClick={() => (isOffline ? client.reconnect() : client.disconnect())}>
+          {isOffline ? 'Go online' : 'Go offline'}
+        </button>
+      </header>
+      {error && error !== dismissed && (
+        <p role="alert">
+          {explain(error)} <button onClick={() => dismiss(error)}>OK</button>
+        </p>
+      )}
+      <div className="board" aria-busy={isLoading}>
+        {STATUSES.map((status) => {
+          const tickets = (past.tickets ?? present).filter((ticket) => ticket.status === status);
+          return (
+            <div key={status} role="group" aria-label={status} className={status}>
+              <h3>
+                {status} <span>{isLoading ? '…' : tickets.length}</span>
+              </h3>
+              {tickets.map((ticket) => (
+                <Card
+                  key={ticket.id}
+                  ticket={ticket}
+                  viewer={offset === undefined ? agent : undefined}
+                  isWaiting={unsent.has(ticket.id)}
+                  onTake={take.run}
+                  onAnswer={answer.run}
+                  onClose={close.run}
+                  onReopen={reopen.run}
+                />
+              ))}
+            </div>
+          );
+        })}
+      </div>
+      <label className="history">
+        History
+        <input
+          type="range"
+          min={1}
+          max={head}
+          value={offset ?? head}
+          disabled={isOffline}
+          onChange={({ target }) => choose(target.valueAsNumber < head ? target.valueAsNumber : undefined)}
+        />
+        <span>{offset === undefined ? 'now' : `after change ${offset} of ${head}`}</span>
+      </label>
+    </section>
+  );
+}
+
+/** The same query on a past state, which the server has. The last answer stays until the next one arrives. */
+function usePastBoard(client: DeskClient, at: number | undefined) {
+  const [past, setPast] = useState<{ tickets?: readonly Ticket[]; error?: Error }>({});
+  useEffect(() => {
+    if (at === undefined) return setPast({});
+    const request = new AbortController();
+    client.query(board, { at, signal: request.signal }).then(
+      (tickets) => request.signal.aborted || setPast({ tickets }),
+      (error: Error) => request.signal.aborted || setPast({ tickets: [], error }),
+    );
+    return () => request.abort();
+  }, [client, at]);
+  return past;
+}
+
+function explain(error: Error): string {
+  if (!(error instanceof Rejection) || error.code !== 'Taken') return error.message;
+  const { agent, ticket } = error.data as { agent: string; ticket: number };
+  return `${nameOf(agent)} took #${ticket} first, so your change was taken back.`;
+}

@@ -1,0 +1,47 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import type { Locator } from 'playwright';
+import { expect, it, onTestFinished } from 'vitest';
+
+import { startHelpdesk } from '../../../examples/helpdesk/server.js';
+import { openPages } from '../../support/chromium-pages.js';
+
+const click = (within: Locator, name: string) => within.getByRole('button', { name }).click();
+const card = (desk: Locator, status: string, subject: string) =>
+  desk.getByRole('group', { name: status }).getByRole('article', { name: subject });
+
+it('lets an agent work offline, takes back what the other has done first, and shows the past', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'helpdesk-'));
+  const mails: string[] = [];
+  const { url, stop } = await startHelpdesk(dir, 0, ({ text }) => Promise.resolve(void mails.push(text)));
+  onTestFinished(() => stop().then(() => rmSync(dir, { recursive: true })));
+  const [page] = await openPages(url);
+  const [ada, bob] = [page!.getByRole('region', { name: 'Ada' }), page!.getByRole('region', { name: 'Bob' })];
+
+  await card(bob, 'open', 'Printer on fire').waitFor();
+  await click(bob, 'Go offline');
+  await click(card(bob, 'open', 'Printer on fire'), 'Take');
+  await click(card(bob, 'open', 'Export to CSV'), 'Take');
+  await click(card(bob, 'open', 'Export to CSV'), 'Answer');
+  await bob.getByLabel('Your answer').fill('Under <File>.');
+  await bob.getByLabel('Your answer').press('Enter');
+  await card(bob, 'answered', 'Export to CSV').getByText('Under <File>.').waitFor();
+  await bob.getByText('offline, 3 waiting').waitFor();
+  await click(card(ada, 'open', 'Printer on fire'), 'Take');
+  await card(ada, 'open', 'Printer on fire').getByTitle('Ada').waitFor();
+  await ada.getByText('online', { exact: true }).waitFor();
+  expect(await card(ada, 'open', 'Export to CSV').count()).toBe(1);
+
+  await click(bob, 'Go online');
+  await bob.getByText('Ada took #4 first').waitFor();
+  await card(bob, 'open', 'Printer on fire').getByTitle('Ada').waitFor();
+  await card(ada, 'answered', 'Export to CSV').waitFor();
+  await expect.poll(() => mails.filter((text) => text === 'Under <File>.')).toHaveLength(1);
+
+  await ada.getByRole('slider').fill('2');
+  await expect.poll(() => ada.locator('h4').allTextContents()).toEqual(['Invoice sent twice']);
+  await ada.getByRole('slider').press('End');
+  await card(ada, 'closed', 'Invoice sent twice').waitFor();
+}, 120_000);
