@@ -17,8 +17,9 @@ export function positionOf<A>(list: readonly A[], item: A, compare: Comparator<A
 /** Removes items from a sorted list that has them, and no equal ones. Returns the list, or a new one. */
 export function removeSorted<A>(list: A[], items: readonly A[], compare: Comparator<A>): A[] {
   if (items.length > SPLICES_MAX) {
-    const removed = new Set(items);
-    return list.filter((item) => !removed.has(item));
+    const isRemoved = new Uint8Array(list.length);
+    for (const item of items) isRemoved[positionOf(list, item, compare)] = 1;
+    return list.filter((_, at) => isRemoved[at] === 0);
   }
   for (const item of items) list.splice(positionOf(list, item, compare), 1);
   return list;
@@ -26,7 +27,18 @@ export function removeSorted<A>(list: A[], items: readonly A[], compare: Compara
 
 /** Inserts items into a sorted list. Returns the list, or a new one. */
 export function insertSorted<A>(list: A[], items: readonly A[], compare: Comparator<A>): A[] {
-  if (items.length > SPLICES_MAX) return list.concat(items).sort(compare);
+  if (items.length > SPLICES_MAX) return merged(list, items.toSorted(compare), compare);
   for (const item of items) list.splice(positionOf(list, item, compare), 0, item);
   return list;
+}
+
+/** Merges by binary search, so that most items of a long list are only copied, and never compared. */
+function merged<A>(list: readonly A[], sorted: readonly A[], compare: Comparator<A>): A[] {
+  const result: A[] = [];
+  let from = 0;
+  for (const item of sorted) {
+    for (const to = positionOf(list, item, compare); from < to; from++) result.push(list[from]!);
+    result.push(item);
+  }
+  return result.concat(list.slice(from));
 }
