@@ -109,7 +109,7 @@ function assertNumeric(scope: Scope, path: string): void {
     throw invalidQuery(path, 'needs a field with numbers, or one with bigints');
 }
 
-/** The sources of the keys of groups by name. Several named ones become a list in the data form, to keep their order. */
+/** The fields that are grouped by. Several named ones become a list in the data form, to keep their order. */
 function groupKeysOf(options: Options, at: string): ReturnType<typeof entriesOf> {
   const { groupBy = [] } = options;
   if (Array.isArray(groupBy))
