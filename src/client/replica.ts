@@ -48,6 +48,8 @@ export class ClientReplica {
       if (isRerun) local.rewind(changed);
       if (isRerun) this.#shown = [];
       [this.#local, this.state] = [local, state];
+      // A restore can take commands back. Only a state that arrives after their outcome shows that.
+      this.#queue.settle(({ acceptedAt }) => acceptedAt!.lineage !== state.position.lineage);
       this.showCommands();
     });
   }

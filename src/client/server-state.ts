@@ -69,8 +69,8 @@ export function includes(
   // The own queue is newer than any stored state, and each stream reports on it.
   const applied = state?.applied[client] ?? (client === ownClient ? 0 : undefined);
   if (applied !== undefined && applied >= sequence) return true;
-  // A server forgets old queues, and a restore can take commands back.
+  // A server forgets old queues.
   if (acceptedAt !== undefined && state !== undefined)
-    return acceptedAt.lineage !== state.position.lineage || acceptedAt.offset <= state.position.offset;
+    return acceptedAt.lineage === state.position.lineage && acceptedAt.offset <= state.position.offset;
   return applied === undefined ? undefined : false;
 }

@@ -249,3 +249,36 @@ it('asks for a reload, and waits ever longer, if the rows do not fit its tables'
   expect(client.status.needs).toBe('reload');
   expect(errors.length).toBeLessThan(8);
 });
+
+/** A synced client with two servers of different lineages. `serving` says which one gets each path. */
+async function betweenLineages() {
+  const [old, restored] = [servedDesk(), servedDesk()];
+  const serving: Record<string, (request: Request) => Promise<Response>> = { sync: old.handler, commands: old.handler };
+  const fetch = (url: string, init: RequestInit) => serving[url.split('/').at(-1)!]!(new Request(url, init));
+  const client = old.clientOf('ada', { fetch });
+  const seen = watch(client.live(red));
+  await expect.poll(() => seen.last().isLoading).toBe(false);
+  return { client, restored, serving, votes: () => seen.all.slice(1).map(({ value }) => value[0]!.votes) };
+}
+
+it('keeps showing a command that a restored server has accepted until the state of that server arrives', async () => {
+  const { client, restored, serving, votes } = await betweenLineages();
+  serving['commands'] = restored.handler;
+  const voting = client.run('vote', 't1');
+  await expect.poll(() => client.status.waiting).toEqual([]);
+  serving['sync'] = restored.handler;
+  client.reconnect();
+  await voting;
+  expect(votes()).toEqual([0, 1]);
+});
+
+it('ends a command that a restore has taken back', async () => {
+  const { client, restored, serving, votes } = await betweenLineages();
+  serving['sync'] = () => Promise.reject(new Error('down'));
+  client.reconnect();
+  const voting = client.run('vote', 't1');
+  await expect.poll(() => client.status.waiting).toEqual([]);
+  serving['sync'] = restored.handler;
+  client.reconnect();
+  expect([await voting, votes()]).toEqual([1, [0, 1, 0]]);
+});
