@@ -26,8 +26,9 @@ export function Desk({ agent, client }: { agent: string; client: DeskClient }) {
   const [chosen, choose] = useState<number>();
   const offset = isOffline ? undefined : chosen;
   const past = usePastBoard(client, offset);
-  const error = take.error ?? answer.error ?? close.error ?? reopen.error ?? past.error;
-  const [dismissed, dismiss] = useState<Error>();
+  const errors = [take, answer, close, reopen, past].map((one) => one.error);
+  const [dismissed, dismiss] = useState<typeof errors>([]);
+  const error = errors.find((one) => one !== undefined && !dismissed.includes(one));
 
   return (
     <section aria-label={nameOf(agent)} className={offset === undefined ? connection : 'past'}>
@@ -42,9 +43,9 @@ export function Desk({ agent, client }: { agent: string; client: DeskClient }) {
           {isOffline ? 'Go online' : 'Go offline'}
         </button>
       </header>
-      {error && error !== dismissed && (
+      {error && (
         <p role="alert">
-          {explain(error)} <button onClick={() => dismiss(error)}>OK</button>
+          {explain(error)} <button onClick={() => dismiss(errors)}>OK</button>
         </p>
       )}
       <div className="board" aria-busy={isLoading}>
