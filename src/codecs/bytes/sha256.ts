@@ -9,6 +9,9 @@ function rootFractions(count: number, root: (prime: number) => number): Int32Arr
 
 let constants: { readonly initial: Int32Array; readonly rounds: Int32Array } | undefined;
 
+/** The schedule of the present block. Allocating it takes longer than filling it. */
+const words = /* @__PURE__ */ new Int32Array(64);
+
 const rotate = (word: number, bits: number): number => (word >>> bits) | (word << (32 - bits));
 
 export function sha256(message: Uint8Array): Uint8Array {
@@ -19,13 +22,15 @@ export function sha256(message: Uint8Array): Uint8Array {
   padded[message.length] = 0x80;
   view.setBigUint64(padded.length - 8, BigInt(message.length * 8));
   const hash = constants.initial.slice();
-  for (let at = 0; at < padded.length; at += 64) compress(hash, schedule(view, at), constants.rounds);
+  for (let at = 0; at < padded.length; at += 64) {
+    schedule(view, at);
+    compress(hash, constants.rounds);
+  }
   hash.forEach((word, i) => view.setInt32(i * 4, word));
   return padded.subarray(0, 32);
 }
 
-function schedule(message: DataView, at: number): Int32Array {
-  const words = new Int32Array(64);
+function schedule(message: DataView, at: number): void {
   for (let i = 0; i < 16; i++) words[i] = message.getInt32(at + i * 4);
   for (let i = 16; i < 64; i++) {
     const [x, y] = [words[i - 15]!, words[i - 2]!];
@@ -33,19 +38,21 @@ function schedule(message: DataView, at: number): Int32Array {
     const sigma1 = rotate(y, 17) ^ rotate(y, 19) ^ (y >>> 10);
     words[i] = words[i - 16]! + sigma0 + words[i - 7]! + sigma1;
   }
-  return words;
 }
 
-function compress(hash: Int32Array, words: Int32Array, rounds: Int32Array): void {
-  const state = hash.slice();
+function compress(hash: Int32Array, rounds: Int32Array): void {
+  let [a, b, c, d, e, f, g, h] = [hash[0]!, hash[1]!, hash[2]!, hash[3]!, hash[4]!, hash[5]!, hash[6]!, hash[7]!];
   for (let i = 0; i < 64; i++) {
-    const [a, b, c, e] = [state[0]!, state[1]!, state[2]!, state[4]!];
-    const choice = (e & state[5]!) ^ (~e & state[6]!);
-    const t1 = state[7]! + (rotate(e, 6) ^ rotate(e, 11) ^ rotate(e, 25)) + choice + rounds[i]! + words[i]!;
+    const t1 = h + (rotate(e, 6) ^ rotate(e, 11) ^ rotate(e, 25)) + ((e & f) ^ (~e & g)) + rounds[i]! + words[i]!;
     const t2 = (rotate(a, 2) ^ rotate(a, 13) ^ rotate(a, 22)) + ((a & b) ^ (a & c) ^ (b & c));
-    for (let j = 7; j > 0; j--) state[j] = state[j - 1]!;
-    state[4] = state[4]! + t1;
-    state[0] = t1 + t2;
+    h = g;
+    g = f;
+    f = e;
+    e = (d + t1) | 0;
+    d = c;
+    c = b;
+    b = a;
+    a = (t1 + t2) | 0;
   }
-  for (let i = 0; i < 8; i++) hash[i] = hash[i]! + state[i]!;
+  [a, b, c, d, e, f, g, h].forEach((word, i) => (hash[i] = hash[i]! + word));
 }
