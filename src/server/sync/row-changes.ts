@@ -42,8 +42,9 @@ function finder(sets: readonly RowSet[], method: 'get' | 'getSettled'): Find {
 
 /** What turns the union of some sets into the union of others. */
 export function rowsBetween(old: readonly RowSet[], sets: readonly RowSet[]): string {
-  const ids = [...sets, ...old].map((set) => set.ids());
-  return membersOf(ids, finder(old, 'get'), finder(sets, 'get'));
+  const [findOld, findNew] = [finder(old, 'get'), finder(sets, 'get')];
+  const ids = [...sets.map((set) => set.idsUnlike(findOld)), ...old.map((set) => set.idsUnlike(findNew))];
+  return membersOf(ids, findOld, findNew);
 }
 
 /** How the union of some sets has changed since they were settled. */

@@ -9,12 +9,6 @@ interface Part {
   readonly related: readonly (readonly [name: string, part: Part])[];
 }
 
-/** A list or a row of the result, and the number of places that have it. Only a row has an id. */
-interface Use {
-  count: number;
-  readonly id: string | undefined;
-}
-
 /**
  * The distinct rows in the result of a `rowSelection`. A live result keeps the identity of what has not changed, so
  * counting references finds the difference without visiting or encoding the rest.
@@ -22,10 +16,11 @@ interface Use {
 export class RowSet {
   /** The sum of the hashes of the rows. */
   checksum = 0;
-  /** The rows that were touched since `settle`, as they were then. */
-  readonly #before = new Map<string, EncodedRow | undefined>();
+  /** The rows that were touched since `settle`, as they were then. Undefined until the first `settle`. */
+  #before: Map<string, EncodedRow | undefined> | undefined;
   readonly #rows = new Map<string, { count: number; row: EncodedRow }>();
-  readonly #uses = new Map<unknown, Use>();
+  /** For each list, and each row with related rows, the number of places in the result that have it. */
+  readonly #uses = new Map<unknown, number>();
   readonly #root: Part;
   #result: readonly unknown[] = [];
 
@@ -41,13 +36,16 @@ export class RowSet {
     return this.#rows.size;
   }
 
-  ids(): Iterable<string> {
-    return this.#rows.keys();
+  /** The rows that another set lacks, or has with other values. */
+  idsUnlike(find: (id: string) => EncodedRow | undefined): readonly string[] {
+    const ids: string[] = [];
+    for (const { row } of this.#rows.values()) if (find(row.id)?.text !== row.text) ids.push(row.id);
+    return ids;
   }
 
   /** The rows that may differ from those at the last `settle`. */
   touched(): Iterable<string> {
-    return this.#before.keys();
+    return this.#before?.keys() ?? [];
   }
 
   get(id: string): EncodedRow | undefined {
@@ -56,11 +54,11 @@ export class RowSet {
 
   /** A row as it was at the last `settle`. */
   getSettled(id: string): EncodedRow | undefined {
-    return this.#before.has(id) ? this.#before.get(id) : this.get(id);
+    return this.#before?.has(id) === true ? this.#before.get(id) : this.get(id);
   }
 
   settle(): void {
-    this.#before.clear();
+    (this.#before ??= new Map()).clear();
   }
 
   replace(result: readonly unknown[]): void {
@@ -74,12 +72,9 @@ export class RowSet {
   }
 
   #retain(value: unknown, part: Part): void {
-    if (value === null) return;
-    const use = this.#uses.get(value);
-    if (use !== undefined) return void use.count++;
-    const row = Array.isArray(value) ? undefined : part.encode(value as Row);
-    this.#uses.set(value, { count: 1, id: row?.id });
-    if (row === undefined) return (value as unknown[]).forEach((item) => this.#retain(item, part));
+    if (value === null || this.#use(value, part, 1)) return;
+    if (Array.isArray(value)) return value.forEach((item) => this.#retain(item, part));
+    const row = part.encode(value as Row);
     const held = this.#touch(row.id);
     this.checksum = (this.checksum + row.hash - (held?.row.hash ?? 0)) | 0;
     this.#rows.set(row.id, { count: (held?.count ?? 0) + 1, row });
@@ -87,21 +82,29 @@ export class RowSet {
   }
 
   #release(value: unknown, part: Part): void {
-    const use = this.#uses.get(value);
-    if (use === undefined || --use.count > 0) return;
-    this.#uses.delete(value);
-    if (use.id === undefined) return (value as unknown[]).forEach((item) => this.#release(item, part));
-    const held = this.#touch(use.id)!;
+    if (value === null || this.#use(value, part, -1)) return;
+    if (Array.isArray(value)) return value.forEach((item) => this.#release(item, part));
+    const { id } = part.encode(value as Row);
+    const held = this.#touch(id)!;
     if (--held.count === 0) {
-      this.#rows.delete(use.id);
+      this.#rows.delete(id);
       this.checksum = (this.checksum - held.row.hash) | 0;
     }
     for (const [name, inner] of part.related) this.#release((value as Row)[name], inner);
   }
 
+  /** Counts a place that gains or loses a value with content. Returns true if another place has that value. */
+  #use(value: unknown, part: Part, step: 1 | -1): boolean {
+    if (part.related.length === 0 && !Array.isArray(value)) return false;
+    const before = this.#uses.get(value) ?? 0;
+    if (before + step === 0) this.#uses.delete(value);
+    else this.#uses.set(value, before + step);
+    return before > 0 && before + step > 0;
+  }
+
   #touch(id: string) {
     const held = this.#rows.get(id);
-    if (!this.#before.has(id)) this.#before.set(id, held?.row);
+    if (this.#before?.has(id) === false) this.#before.set(id, held?.row);
     return held;
   }
 }
