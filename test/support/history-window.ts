@@ -11,7 +11,7 @@ import {
   type StoreOptions,
   type View,
 } from '../../src/index.js';
-import { MemoryLog } from '../../src/log/memory/memory-log.js';
+import { EncodedLog } from '../../src/features/encoding/encoded-log.js';
 import { idle } from './background-work.js';
 
 export const Item = t.intersection([t.strict({ id: t.string, n: t.number }), t.partial({ note: t.string })]);
@@ -63,7 +63,7 @@ export function refused(act: () => unknown): unknown {
 
 /** The number of batches that a call reads from the log. */
 export function batchesRead(act: () => unknown): number {
-  const find = vi.spyOn(MemoryLog.prototype, 'find');
+  const find = vi.spyOn(EncodedLog.prototype, 'find');
   act();
   const { length } = find.mock.calls;
   find.mockRestore();
