@@ -94,7 +94,8 @@ describe('a read-only store', () => {
     const writer = await write();
     await fill(writer, 3);
     await writer.saveSnapshot();
-    const files = () => readdirSync(dir).map((name) => [name, readFileSync(join(dir, name))]);
+    // The writer's heartbeat changes its lock file every second. Another lock would have another name.
+    const files = () => readdirSync(dir).map((name) => [name, name.includes('lock') || readFileSync(join(dir, name))]);
     const before = files();
     const reader = await read();
     await reader.waitFor(3);
