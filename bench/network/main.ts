@@ -22,7 +22,7 @@ const USAGE = `npm run bench:network -- [options]
   --publish           writes the tables to ${PAGE}
   --smoke             small sizes, memoir alone: only checks that everything runs`;
 
-const FULL = { accounts: 100_000, connections: 50, many: 10_000, batches: 1000, budget: 2400, repeats: 9 };
+const FULL = { accounts: 100_000, connections: 50, many: 10_000, batches: 1000, budget: 1800, repeats: 7 };
 const SMOKE = { accounts: 1000, connections: 4, many: 50, batches: 10, budget: 60, repeats: 1 };
 
 function jobsOf(sizes: typeof FULL, peers: readonly string[], rounds: number, mode: string): readonly Job[] {

@@ -8,7 +8,7 @@ import { newestTickets, type NetworkOrder } from './workload.js';
 /** More at once would overflow the server's backlog. */
 const OPENED_TOGETHER = 100;
 
-/** A sync stream for each user. They keep their updates as text: real clients would parse them on their own machines. */
+/** A sync stream for each user. Updates stay text: real clients would parse them on their own machines. */
 class Streams {
   readonly #updates: (readonly [user: number, line: string])[] = [];
   #onUpdate: (() => void) | undefined;
