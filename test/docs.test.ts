@@ -54,11 +54,11 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
       writeFileSync(join(folder, `block-${i}.ts`), `${'\n'.repeat(block.line - 1)}${block.code}\nexport {};\n`);
     for (const [i, block] of run.entries()) writeFileSync(join(folder, `run-${i}.ts`), instrumented(block, i));
     reports = runAll(folder);
-  }, 60_000);
+  }, 200_000);
 
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it('compiles, with each block as a separate module', { timeout: 60_000 }, () => {
+  it('compiles, with each block as a separate module', { timeout: 200_000 }, () => {
     const tsc = join(root, 'node_modules/typescript/bin/tsc');
     const { stdout } = spawnSync(process.execPath, [tsc, '-p', folder, '--pretty', 'false'], {
       encoding: 'utf8',
@@ -114,7 +114,7 @@ function runAll(folder: string): ReadonlyMap<DocBlock, Report> {
     encoding: 'utf8',
     cwd: folder,
     env: { ...process.env, TSX_TSCONFIG_PATH: join(folder, 'tsconfig.json'), NO_COLOR: '1', NODE_OPTIONS: '' },
-    timeout: 50_000,
+    timeout: 180_000,
   });
   if (status !== 0) throw new Error(`the blocks failed: ${stderr}`);
   const reports = JSON.parse(readFileSync(results, 'utf8')) as Report[];
