@@ -16,6 +16,8 @@ export interface QueuedCommand {
   readonly at: number;
   /** When it was first sent. */
   sentAt?: number;
+  /** The state that the client showed then, which therefore lacks it. */
+  sentAfter?: Position | undefined;
   /** A state that includes it, once the server has accepted it. */
   acceptedAt?: Position;
 }
@@ -68,9 +70,10 @@ export class CommandQueue {
     for (const command of commands) this.#waiters.set(command, { ...waiter });
   }
 
-  /** The next commands to send, all of one queue. */
+  /** The next commands to send, all of one queue. @param position that of the state which the client shows */
   takeUnanswered(
     now: number,
+    position: Position | undefined,
   ): { readonly commands: readonly QueuedCommand[]; readonly request: CommandsRequest } | undefined {
     const unanswered = this.#commands.filter(({ acceptedAt }) => acceptedAt === undefined);
     if (unanswered.length === 0) return undefined;
@@ -80,6 +83,7 @@ export class CommandQueue {
       const { sequence, name, version, input, sentAt } = command;
       if (sentAt !== undefined) return { sequence, name, version, input, age: Math.max(0, now - sentAt) };
       command.sentAt = now;
+      command.sentAfter = position;
       this.#onChange(command, false);
       return { sequence, name, version, input };
     });

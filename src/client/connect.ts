@@ -283,7 +283,7 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
   async #send({ signal, succeeded }: Attempt): Promise<boolean> {
     await this.#opened;
     signal.throwIfAborted();
-    const next = this.#queue.takeUnanswered(Date.now());
+    const next = this.#queue.takeUnanswered(Date.now(), this.#replica.state?.position);
     if (next === undefined) return false;
     // The next tab must know that they may have run.
     await this.#storage?.flushed;

@@ -64,13 +64,15 @@ export function includes(
   command: QueuedCommand,
   ownClient: string,
 ): boolean | undefined {
-  const { client, sequence, sentAt, acceptedAt } = command;
-  if (sentAt === undefined) return false;
+  const { client, sequence, sentAt, sentAfter, acceptedAt } = command;
+  if (sentAt === undefined || state === undefined) return false;
   // The own queue is newer than any stored state, and each stream reports on it.
-  const applied = state?.applied[client] ?? (client === ownClient ? 0 : undefined);
+  const applied = state.applied[client] ?? (client === ownClient ? 0 : undefined);
   if (applied !== undefined && applied >= sequence) return true;
   // A server forgets old queues.
-  if (acceptedAt !== undefined && state !== undefined)
+  if (acceptedAt !== undefined)
     return acceptedAt.lineage === state.position.lineage && acceptedAt.offset <= state.position.offset;
-  return applied === undefined ? undefined : false;
+  // No stream has reported on the queue of a tab that was offline all its life.
+  const isOlder = sentAfter?.lineage === state.position.lineage && state.position.offset <= sentAfter.offset;
+  return applied === undefined && !isOlder ? undefined : false;
 }
