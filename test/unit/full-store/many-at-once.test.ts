@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore, openStore, table } from '../../../src/index.js';
-import { Streams } from '../../../src/log/streams/streams.js';
+import { Consumers } from '../../../src/features/consumers/consumers.js';
 import { Cancellation } from '../../../src/platform/abort.js';
 import { Pins } from '../../../src/projections/history/pins.js';
 import { Retention } from '../../../src/projections/history/retention.js';
@@ -112,7 +112,7 @@ describe('the cost of many transactions that wait for the log', () => {
   });
 
   it('is linear if a consumer blocks them', () =>
-    expectLinear(Streams.prototype, 'isFull', async (count) => {
+    expectLinear(Consumers.prototype, 'isFull', async (count) => {
       await using store = await openDurable();
       store.consume(() => Promise.resolve(), { policy: { block: 1 } });
       await atOnce(count, (id) => store.transact((tx) => tx.notes.put({ id, group: 0 })));
