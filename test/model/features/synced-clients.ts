@@ -1,0 +1,85 @@
+import { connect, type Client } from '../../../src/client.js';
+import { equalPlain } from '../../../src/index.js';
+import { queryOn, type Query } from '../../../src/query.js';
+import { serve, type ServerHandler } from '../../../src/server.js';
+import { feature } from '../harness/feature.js';
+import { expectMatch } from '../harness/match.js';
+import { rowsOf, type State } from '../harness/model.js';
+import { until } from '../harness/outcome.js';
+import { step } from '../harness/part.js';
+import type { Tables } from '../harness/store-types.js';
+
+/** The user sees the people outside Rom without their addresses, and the orders of these people. */
+const options = {
+  authenticate: () => ({ user: { id: 'ada' } }),
+  secret: 'the same in each process that serves this store',
+  relations: { orders: { buyer: { table: 'people', on: { person: 'id' }, one: true } } },
+  access: {
+    people: { read: () => ({ city: { ne: 'Rom' } }), hide: ['mail'] },
+    orders: { read: () => ({ $has: { buyer: { city: { ne: 'Rom' } } } }) },
+  },
+  limits: { requestsPerSecond: Infinity, msPerQuery: Infinity },
+};
+
+function visibleIn(state: State) {
+  const people = rowsOf(state, 'people').filter(({ city }) => city !== 'Rom');
+  const orders = rowsOf(state, 'orders').filter(({ person }) => people.some(({ id }) => id === person));
+  return [people.map(({ id, city }) => ({ id, city })), orders.map(({ id, person }) => ({ id, person }))];
+}
+
+export const syncedClients = feature({
+  name: 'synced clients',
+  start(world, tookEffect) {
+    let handler: ServerHandler | undefined;
+    let running: { client: Client<Tables, object>; queries: Query[]; isOnline: boolean } | undefined;
+    const errors: unknown[] = [];
+    const onError = (error: unknown): unknown => errors.push(error);
+
+    function start(): NonNullable<typeof running> {
+      const { people, orders, sessions } = world.tables as Required<
+        Record<'people' | 'orders' | 'sessions', Tables[string]>
+      >;
+      const tables: Tables = { people, orders, sessions };
+      const fetch = (url: string, init: RequestInit) => handler!(new Request(url, init));
+      const client = connect({ url: 'http://model.test', tables, user: { id: 'ada' }, fetch, onError });
+      const queries = [
+        { from: 'people', select: ['id', 'city'] },
+        { from: 'orders', select: ['id', 'person'] },
+      ].map((data) => queryOn(tables).parse(data) as Query);
+      for (const query of queries) client.live(query).subscribe({ error: onError });
+      return { client, queries, isOnline: true };
+    }
+
+    return {
+      steps: {
+        'take a client online or offline': step({
+          weight: 3,
+          run() {
+            if (running === undefined) return void (running = start());
+            running.isOnline = !running.isOnline;
+            running.client[running.isOnline ? 'reconnect' : 'disconnect']();
+          },
+        }),
+      },
+      // The client outlives the store, and resumes at the next one.
+      onOpened() {
+        handler = serve(world.reader as never, { ...options, onError } as never);
+        if (running?.isOnline === true) running.client.reconnect();
+      },
+      onClosing() {
+        running?.client.disconnect();
+        handler?.close();
+      },
+      async check() {
+        if (running?.isOnline !== true) return;
+        const { client, queries } = running;
+        const expected = visibleIn(world.model.last.state).map((value) => ({ value, isLoading: false }));
+        const shown = () => queries.map((query) => client.peek(query));
+        await until('the client catches up', () => errors.length > 0 || equalPlain(shown(), expected));
+        expectMatch('what a client shows', errors[0] ?? shown(), expected);
+        tookEffect();
+      },
+      finish: () => running?.client.close(),
+    };
+  },
+});
