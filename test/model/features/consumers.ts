@@ -112,7 +112,10 @@ function consumersOf(isNamed: boolean): Feature {
         const options = isNamed ? { from, hold: true, name: id, ...(holdLimit && { holdLimit }) } : { from, hold };
         const outcome = attempt(() => void running.set(id, new Follower(world, store, position, options)));
         if (outcome.code === undefined) return;
-        expectTrue('follow fails', outcome.code === 'LineageChanged' && position.wasRestored === true, outcome);
+        // A restore has replaced the batches that it read, or has skipped those that it had yet to read.
+        const isSkipped = outcome.code === 'OffsetCompacted' && position.next.some((offset) => offset < store.floor);
+        const isExplained = outcome.code === 'LineageChanged' || isSkipped;
+        expectTrue('follow fails', isExplained && position.wasRestored === true, outcome);
         await forget(id);
       }
 
