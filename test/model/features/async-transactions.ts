@@ -45,6 +45,8 @@ export const asyncTransactions = feature({
     async function end(which: number): Promise<void> {
       const [one] = open.splice(which % open.length, 1);
       if (one === undefined) return;
+      // If another process was first, it and the pending transactions run again, in no promised order.
+      if (world.kind === 'many writers') await transactions.ended();
       const now = world.time;
       one.resume();
       const outcome = world.share(await one.outcome);
