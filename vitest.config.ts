@@ -94,8 +94,8 @@ function importsOf(file: string): readonly string[] {
 
 const portableTests = [...portable('test/unit'), ...portable('test/property')];
 
-/** Tests of avsc, which needs a Buffer and generates code. */
-const generating = ['**/*-avro.property.test.ts'];
+/** Tests of avsc, which needs a Buffer and generates code, and those that use ajv, which generates code, too. */
+const generating = ['**/*-avro.property.test.ts', '**/server/openapi.test.ts'];
 
 /** Chromium has the same JavaScript engine as Node, so what matters is the platform and the bytes. */
 const browserTests = [
@@ -114,6 +114,19 @@ type Options = NonNullable<Exclude<TestProjectConfiguration, string | Function |
 const project = (name: string, options: Options): TestProjectConfiguration => ({
   extends: true,
   test: { name, include: [], ...options },
+});
+
+const inChromium = (): NonNullable<Options['browser']> => ({
+  enabled: true,
+  headless: true,
+  screenshotFailures: false,
+  provider: playwright({
+    launchOptions: {
+      executablePath: process.env['CHROMIUM'] ?? '/usr/bin/chromium',
+      args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--disable-background-networking'],
+    },
+  }),
+  instances: [{ browser: 'chromium' }],
 });
 
 export default defineConfig({
@@ -224,19 +237,9 @@ export default defineConfig({
         isolate: false,
         setupFiles: ['test/support/runs.ts', 'test/support/check-stores.ts'],
         testTimeout: 120_000,
-        browser: {
-          enabled: true,
-          headless: true,
-          screenshotFailures: false,
-          provider: playwright({
-            launchOptions: {
-              executablePath: process.env['CHROMIUM'] ?? '/usr/bin/chromium',
-              args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--disable-background-networking'],
-            },
-          }),
-          instances: [{ browser: 'chromium' }],
-        },
+        browser: inChromium(),
       }),
+      project('quota', { include: ['test/browser/quota/*.test.ts'], testTimeout: 120_000, browser: inChromium() }),
       project('integration', {
         include: ['test/integration/**/*.test.ts'],
         maxWorkers: 3, // about half of the time is spent waiting for servers and timers

@@ -1,6 +1,5 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { cdp } from 'vitest/browser';
 
 import { openStore, table } from '../../src/index.js';
 import { indexedDbLog } from '../../src/log-indexeddb.js';
@@ -11,7 +10,6 @@ import { blockStoreContract, bytesOf } from '../support/block-store-contract.js'
 import { sharedErasure } from '../support/sharing/shared-erasure.js';
 
 const page = globalThis as unknown as {
-  location: { origin: string };
   indexedDB: { deleteDatabase(name: string): Parameters<typeof answerTo>[0] };
 };
 const tables = { notes: table(t.strict({ id: t.string, text: t.string, edits: t.number }), { primaryKey: 'id' }) };
@@ -34,29 +32,6 @@ async function contentOf(name: string): Promise<string> {
     .map(({ buffer }) => new TextDecoder('latin1').decode(buffer as ArrayBuffer))
     .join();
 }
-
-// First, because Chromium remembers for a while that a site has room.
-it('says that the quota is used up, and keeps what was acknowledged', async () => {
-  const limitTo = async (quotaSize?: number) => {
-    const { origin } = page.location;
-    await cdp().send('Storage.overrideQuotaForOrigin', quotaSize === undefined ? { origin } : { origin, quotaSize });
-  };
-  await limitTo(2 ** 20);
-  onTestFinished(() => limitTo());
-  const store = await open('full');
-  const add = (id: number) => {
-    const text = crypto.getRandomValues(new Uint8Array(50_000)).join('');
-    return store.transact((tx) => tx.notes.insert({ id: String(id), text, edits: 0 }));
-  };
-  let added = 0;
-  const fill = async () => {
-    for (; added < 200; added++) await add(added);
-  };
-  await expect(fill()).rejects.toMatchObject({ code: 'LogRefused', message: expect.stringContaining('quota') });
-  await limitTo();
-  expect(added).toBeGreaterThan(0);
-  expect((await open('full')).now().notes.size).toBe(added);
-});
 
 blockStoreContract('IndexedDB', () => Promise.resolve({ open: (log) => IndexedDbBlockStore.open(log) }));
 

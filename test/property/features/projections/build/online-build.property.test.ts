@@ -9,6 +9,7 @@ import { expect, it } from 'vitest';
 
 import { count, groupBy, join, sum } from '../../../../../src/folds.js';
 import { createStore, projection, table } from '../../../../../src/index.js';
+import { platform } from '../../../../../src/platform/platform.js';
 import { runs } from '../../../../support/runs.js';
 
 const Member = t.strict({ id: t.string, team: t.string, badge: t.number });
@@ -106,7 +107,7 @@ it('a projection that is rebuilt during writes equals one built from the final r
       for (; !progress.isDone; progress.turns++) {
         // 300 transactions exceed pinnedBytesMax several times. Then the writer pauses, so that the rebuild can finish.
         if (progress.turns < 300) transact(store, writes[progress.turns % writes.length]!);
-        await new Promise((resolve) => setImmediate(resolve));
+        await platform.pause();
       }
       expect(await rebuilding).toMatchObject({ projection: DERIVED[index], from: 1, to: 2 });
       for (const one of writes) transact(store, one);
