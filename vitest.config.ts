@@ -242,8 +242,6 @@ export default defineConfig({
       project('quota', { include: ['test/browser/quota/*.test.ts'], testTimeout: 120_000, browser: inChromium() }),
       project('integration', {
         include: ['test/integration/**/*.test.ts'],
-        maxWorkers: 3, // about half of the time is spent waiting for servers and timers
-        sequence: { groupOrder: 1 }, // Vitest runs projects together only if they have as many workers
         globalSetup: ['test/support/build-inspector-page.ts'],
         setupFiles: ['test/support/check-stores.ts'],
         testTimeout: 60_000,

@@ -38,14 +38,16 @@ function rowOf(i: number): t.TypeOf<typeof Task> {
   return { id, namespace: 'default', name, status: 'open', priority: i % 100, owner: 'ada', note: 'a short note' };
 }
 
-/** Bytes of all live objects and buffers. */
+/** Bytes of all live objects and buffers. The least of several readings, since work in the background adds to some. */
 async function liveBytes(): Promise<number> {
-  for (let i = 0; i < 3; i++) {
-    await new Promise((resolve) => void setTimeout(resolve, 20));
+  let least = Infinity;
+  for (let i = 0; i < 12; i++) {
+    await new Promise((resolve) => void setTimeout(resolve, 80));
     globalThis.gc!();
+    const { heapUsed, arrayBuffers } = process.memoryUsage();
+    least = Math.min(least, heapUsed + arrayBuffers);
   }
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
+  return least;
 }
 
 type AnyStore = Pick<Store<typeof tables>, 'batch' | 'stats'> & { transact: DurableStore<typeof tables>['transact'] };

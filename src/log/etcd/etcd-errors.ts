@@ -12,8 +12,11 @@ const RESOURCE_EXHAUSTED = 8;
  */
 const FINAL_CODES = [3, 5, 6, 7, 9, 11, 12, 15, 16];
 
-/** Another node may accept the request. Since 3.6, learners and nodes that are starting answer with 9 instead of 14. */
-const WRONG_NODE = /not supported for learner|not capable|not leader/;
+/**
+ * Another node may accept the request. Since 3.6, learners and nodes that are starting answer with 9 instead of 14. A
+ * node that has yet to apply a change of users gives the request of a client with a certificate an old revision.
+ */
+const WRONG_NODE = /not supported for learner|not capable|not leader|auth store is old/;
 /** A token has expired, or users have changed since it was given. */
 const SIGNED_OUT = /invalid auth token|auth store is old|user name is empty/;
 const DENIED = /permission denied/;

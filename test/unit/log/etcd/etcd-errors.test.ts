@@ -22,6 +22,12 @@ function open(endpoints: readonly string[], options: Partial<EtcdOptions> = {}) 
   return observed(new EtcdBlockStore({ name: 'log', endpoints, ...options }));
 }
 
+it('repeats a request without a token if the node has yet to apply a change of users', async () => {
+  const old = { code: 3, message: 'etcdserver: revision of auth store is old' };
+  const endpoints = [await node([TRANSACTION, [old, succeeded]])];
+  expect(await open(endpoints).store.append(1, bytesOf('block'))).toBe(undefined);
+});
+
 describe.each([9, 14])('a learner that answers with status %i', (code) => {
   const learner = { code, message: 'etcdserver: rpc not supported for learner' };
 
