@@ -6,7 +6,7 @@ import type { LiveSource } from './live-source.js';
 /** How long a loaded query stays synced for a render that React may have dropped, in ms. */
 const LOADED_MS = 30_000;
 
-/** How long an error is thrown again, in ms: React repeats a render that fails. A later render asks the server anew. */
+/** How long an error is cached, in ms, because React retries a failed render. A later render asks the server again. */
 const FAILED_MS = 1000;
 
 /** A component that suspends has no state and no effects, so its subscription is kept here, by client and key. */

@@ -17,7 +17,7 @@ export interface UseLiveOptions<A> {
 
 /**
  * Returns the result of a query on a client or a local store, and renders the component again when it changes. Rows
- * that have not changed stay the same objects. A query of `memoir/query` may be made anew in each render.
+ * that have not changed stay the same objects. A query of `memoir/query` may be recreated on each render.
  *
  * @throws the error of the query, for an error boundary
  *

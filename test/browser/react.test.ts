@@ -58,7 +58,7 @@ function countedList<R>(useRows: () => readonly R[], label: (row: R) => string) 
 }
 
 describe('useLive on a store', () => {
-  it('subscribes anew only for another key, and leaves no subscription behind', async () => {
+  it('resubscribes only when the key changes, and leaves no subscription behind', async () => {
     const { store, put } = localStore();
     const live = vi.spyOn(store, 'live');
     const View = ({ least }: { least: number }) =>

@@ -47,7 +47,7 @@ export class PastRights {
     return isSame ? undefined : { kind: 'update', before, after };
   }
 
-  /** True if the change has taken a row out of the rule. Whoever follows the changes needs its key to drop it. */
+  /** True if the row no longer matches the rule after the change. Subscribers need its key to drop it. */
   hasLeft(table: string, { before, after }: Versions): boolean {
     return before !== undefined && this.#meets(table, before) && (after === undefined || !this.#meets(table, after));
   }
