@@ -1,6 +1,5 @@
 import { equalPlain } from '../codecs/values/equality.js';
 import { checkEngine } from '../features/consistency/check-engine.js';
-import { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import { streamIndexOf } from '../features/events/stream-index.js';
 import { checkProjection } from '../features/projections/check-projection.js';
 import { assert } from '../platform/assert.js';
@@ -37,13 +36,13 @@ function checkReplay({ engine, log, metadata, retention }: FullParts): void {
   const replayed = new Engine(
     new Map([...engine.tables].map(([name, { definition }]) => [name, { ...definition, indexes: [] }])),
   );
-  const replayedState = new StoredMetadata(0);
+  const heads = new Map<string, number>();
   for (const batch of log.read(1)) {
     loadBatch(replayed, batch);
-    replayedState.apply(batch);
+    for (const { stream, position } of batch.events) if (stream !== undefined) heads.set(stream, position!);
   }
   replayed.endTransaction();
-  for (const [name, head] of replayedState.streams) {
+  for (const [name, head] of heads) {
     assert(
       streamIndexOf(log).atOrBefore(name, head)?.position === head,
       `the index of streams has the last event of ${name}`,

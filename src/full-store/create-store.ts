@@ -45,6 +45,7 @@ export function createStore<
     runUpgradesNow(parts, writer, snapshot);
     for (const _ of checkStoredReferences(parts.engine.tables, references, onError));
   }
+  settings.releases?.open();
   new ProjectionRebuilder(parts, writer).rebuildStaleNow();
   const store = memoryStore<S & TablesOf<P>, E>(parts, writer);
   settings.machine?.attach(new MachineSetup(parts));

@@ -33,6 +33,8 @@ import {
   type StoreSettings,
 } from '../store/store-settings.js';
 import type { StoreOptions } from './types/options.js';
+import { currentSchema } from '../codecs/evolution/current-schema.js';
+import { Releases } from '../codecs/history/releases.js';
 
 /** The checked options of a store with all features, with defaults filled in. */
 export interface FullSettings
@@ -89,14 +91,20 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
   if (typeof stateHash !== 'boolean') throw invalid('stateHash', `must be true or false, got ${show(stateHash)}`);
   if (snapshot !== undefined && !(snapshot instanceof VerifiedSnapshotFile))
     throw invalid('snapshot', `must come from \`await readSnapshot(bytes)\`, got ${show(snapshot)}`);
+  const defined = resolveDefinitions(options, isReadOnly);
+  const upgrades = upgradesOf(options.upgrades ?? [], options.tables);
+  const effects = defined.outbox?.effects ?? [];
+  const handlers = effects.flatMap(({ name, handlers: on }) => Array.from(on.keys(), (type) => [name, type] as const));
+  const own = { ...currentSchema(defined), handlers, hasUpgrades: upgrades.length > 0 };
   return {
     ...core,
-    ...resolveDefinitions(options, isReadOnly),
+    ...defined,
+    releases: defined.machine === undefined ? new Releases(own) : undefined,
     isReadOnly,
     snapshot,
     stateHash,
     ...expirySettings(options),
-    upgrades: upgradesOf(options.upgrades ?? [], options.tables),
+    upgrades,
     ...erasureSettings(options),
     purityCheckEvery: purityCheckInterval(options.checkPurity),
     history: historySettings(options.history),

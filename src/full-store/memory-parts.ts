@@ -11,6 +11,7 @@ import type { FullSettings } from './full-settings.js';
 /** Creates the parts of a store whose log is in memory, and loads its snapshot, if any. */
 export function createMemoryParts(settings: FullSettings, lineage = settings.lineage): FullParts {
   const { definitions, snapshot, development, filterRows, idWindow, stateHash } = settings;
+  settings.releases?.start(snapshot === undefined ? [] : [snapshot.schema]);
   const engine = new Engine(definitions, filterRows);
   const loaded =
     snapshot === undefined

@@ -31,6 +31,7 @@ import type { FollowingOptions, FollowingStore } from './types/following-store.j
 import { checkReferencesInSlices } from '../features/references/check-stored-references.js';
 import { pendingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { runUpgrades } from '../features/upgrades/run-upgrades.js';
+import { recordRelease } from '../features/encoding/log-history.js';
 
 /**
  * Opens a store whose log several processes share, such as `etcdLog({ endpoints, name })` from `memoir/log/etcd`. All
@@ -198,9 +199,11 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
     const writer = new DurableWriter({ parts, archive, queue: queue!, durableLog, appendedLog, schedule, plan });
     await writer.markLog();
     await runUpgrades({ parts, writer, log: durableLog, schedule });
+    settings.releases?.open();
     // Those of a snapshot were checked before it was written to the log.
     if (settings.snapshot === undefined) await checkReferencesInSlices(parts.engine, settings);
     await new ProjectionRebuilder(parts, writer).rebuildStale();
+    await recordRelease(durableLog, parts.written().schema, false);
     writer.start();
     consumers?.start();
     return durableStore(parts, sync ? new SyncWriter(parts, queue!, writer) : writer, consumers);

@@ -11,6 +11,7 @@ import { checkPlan, settingsWith } from './open-log.js';
 import { reopenErasedLog } from './replication/reopen-erased-log.js';
 import { decodeBatches } from '../features/encoding/stored-batches.js';
 import type { FollowingOptions } from './types/following-store.js';
+import { loadHistory } from '../features/encoding/log-history.js';
 
 /** Options of `readLog`. */
 export interface ReadLogOptions<S extends Tables, E extends Events = NoEvents> extends Pick<
@@ -67,6 +68,7 @@ export async function* readLog<
   const stopListening = onAbort(signal, () => void source.close());
   try {
     if (isOver()) return;
+    await loadHistory(settings.releases, source);
     const parts = {
       codec: settings.codec,
       development: false,
@@ -74,7 +76,6 @@ export async function* readLog<
       onError: settings.onError,
       today: currentSchema(settings),
       scheduler: platform,
-      unknown: { advanceStream: () => undefined, changeUnknown: () => undefined },
     };
     let next = from === undefined ? source.floor : Math.max(1, first);
     let mayBeginLater = from === undefined;

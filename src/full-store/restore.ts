@@ -1,4 +1,5 @@
-import { currentSchema } from '../codecs/evolution/current-schema.js';
+import type { StoreSchema } from '../codecs/schema/store-schema.js';
+import { currentSchema, type CurrentSchema } from '../codecs/evolution/current-schema.js';
 import type { ReplacementState } from '../features/snapshots/read-state.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { definitionsOf, hasSameDefinitions } from '../projections/tables/engine-definitions.js';
@@ -107,6 +108,7 @@ export class SnapshotRestore {
     const { engine: present, streams } = this.#parts;
     if (this.#loaded === undefined || !hasSameDefinitions(present, this.#loaded.engine)) {
       const { engine, plan } = createLoadTarget(this.#parts, this.#options);
+      plan.beforeRows?.(this.#image.schema);
       const loaded = await LoadedState.loadInSlices(this.#image, engine, plan);
       checkState(loaded, this.#parts);
       await updateProjections(loaded, this.#image, this.#parts, this.#options);
@@ -124,9 +126,16 @@ function createLoadTarget(
   const { development, filterRows, stateHash } = settings;
   const { version } = present;
   const definitions = definitionsOf(present);
-  const today = currentSchema({ ...settings, definitions });
-  const engine = new Engine(definitions, filterRows, version);
-  return { engine, plan: { development, stateHash, sliceMs: sliceMsOf(options), scheduler: platform, today } };
+  const releases = settings.releases?.fork();
+  const today = currentSchema({ ...settings, definitions, releases });
+  const beforeRows = (schema: StoreSchema): void => releases?.startInPlaceOf(settings.releases!, schema);
+  const plan = { development, stateHash, sliceMs: sliceMsOf(options), scheduler: platform, today, beforeRows };
+  return { engine: new Engine(definitions, filterRows, version), plan };
+}
+
+/** The schema of a store with the tables and the history of a loaded state. */
+export function schemaOfLoaded({ engine, releases }: LoadedState, { settings }: FullParts): CurrentSchema {
+  return currentSchema({ ...settings, definitions: definitionsOf(engine), releases });
 }
 
 /** Refuses a state with streams that the store would lose, or without its upgrades, which run only when it opens. */
@@ -150,7 +159,7 @@ async function updateProjections(
   const { projector, settings } = parts;
   if (loaded.head === 0) return;
   const definitions = projector?.definitionsAt(parts.log.head) ?? [];
-  const today = currentSchema({ ...settings, definitions: definitionsOf(loaded.engine) });
+  const today = schemaOfLoaded(loaded, parts);
   adoptProjections(loaded, { ...settings, projections: definitions }, { written: image.schema, today });
   if (options.projections === undefined) checkProjectionVersions(loaded, parts);
   // Tables of removed projections are not loaded. With their versions left, they would seem up to date if added again.
@@ -188,6 +197,7 @@ function checkLineage(lineage: unknown): string {
  */
 export function replaceState(parts: FullParts, state: ReplacementState, lineage: string, isReplaced = false): void {
   replaceContent(parts, state, () => {
+    parts.settings.skippedEvents.forget(() => true);
     parts.log.reset(lineage, { head: state.head, lastAt: state.at }, isReplaced);
     parts.retention.reset();
   });
@@ -201,6 +211,7 @@ export function replaceHistory(parts: FullParts, state: ReplacementState, histor
   const end = parts.erasures.begin(FOREIGN_ERASURE);
   replaceContent(parts, state, () => {
     const { log, retention, engine } = parts;
+    parts.settings.skippedEvents.forget((stream) => !state.streams.has(stream));
     const before = state.head - history.length;
     log.clear({ head: before, lastAt: log.timeOf(before) });
     retention.reset();
@@ -218,6 +229,7 @@ function replaceContent(parts: FullParts, state: ReplacementState, replaceLog: (
   transactions.checkNotNested();
   projector?.goBack(log.head);
   engine.adopt(state.engine);
+  if (state.releases !== undefined) parts.settings.releases?.adopt(state.releases);
   replaceLog();
   gaps.reset();
   parts.reconstruction.forget();

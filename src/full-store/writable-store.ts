@@ -129,9 +129,9 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   addTable(name: string, definition: Table): never {
-    const rows = storedRows(this.#parts, name, definition);
-    new SchemaChanges(this.#parts).addTable(name, definition, rows);
-    insertStoredRows(this.#parts, this.#writer, name, rows);
+    const stored = storedRows(this.#parts, name, definition);
+    new SchemaChanges(this.#parts).addTable(name, definition, stored.rows);
+    insertStoredRows(this.#parts, this.#writer, name, stored);
     this.#startExpiryTimer();
     return this as never;
   }

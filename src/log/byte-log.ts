@@ -81,6 +81,11 @@ export interface ReadableLog {
   readonly shelf: ReadableSnapshotStore;
   /** The entries between two offsets, inclusive. @throws `OffsetCompacted`, `OffsetInFuture`, `Damaged` */
   read(from: number, to?: number): AsyncIterable<Entry>;
+  /**
+   * The schema that was appended or recorded last; undefined if there has been none since the log began or was reset.
+   * Default: that of the newest entry.
+   */
+  newestSchema?(): Promise<WrittenSchema | undefined>;
 }
 
 /** Read access to a log while another process writes it. The lineage is empty until the log exists. */
@@ -201,6 +206,11 @@ export interface ByteLog extends ReadableLog {
    * @param isAlone true if they did not have to wait for the previous append; a hint that a log may ignore
    */
   append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone?: boolean): Promise<void>;
+  /**
+   * Makes a schema the `newestSchema`, durably and without an entry. Rejects as `append` does. Without it, a release is
+   * recorded with its first entry or snapshot.
+   */
+  recordSchema?(schema: WrittenSchema): Promise<void>;
   /**
    * Appends a group of entries before it returns; undefined if the log cannot do that. Throws what `append` rejects
    * with. A program calls either this method or `append`.

@@ -43,7 +43,8 @@ export interface ErrorFields {
     | 'NodeLocal'
     | 'QueryInvalid'
     | 'QueryTooLarge'
-    | 'IdReused';
+    | 'IdReused'
+    | 'ReleaseTooOld';
   readonly table?: string;
   /** `primaryKey` for the primary key. */
   readonly index?: string;

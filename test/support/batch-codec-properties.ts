@@ -233,8 +233,8 @@ export function checkBatchesAfterSchemaChange(codec: ByteCodec): void {
         const remaining = batch.events.filter(({ type }) => type !== 'Gone');
         const passed: unknown[] = [];
         const reader = new BatchDecoder(readings, {
-          advanceStream: (stream, position) => void passed.push({ stream, position }),
-          changeUnknown: ({ name }) => expect(name).toBe('gone'),
+          skipEvent: ({ stream, position }) => void passed.push({ stream, position }),
+          changeUnknown: ({ asWritten }) => expect(asWritten.schema.name).toBe('gone'),
         });
         const bareEvents = remaining.map((event) => ({ ...event, data: bare(event.data)! }));
         expectBatch(reader.decode(encoder.encode(batch)), { ...batch, changes, events: bareEvents });

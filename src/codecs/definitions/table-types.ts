@@ -146,6 +146,9 @@ export interface FieldNotes<T = unknown> {
   readonly default?: T;
 }
 
+/** The same for fields within others. Lists, maps and unions are not a part of a path. */
+export type NestedNotes<F extends string> = { readonly [P in `${F}.${string}`]?: FieldNotes };
+
 /** Upper limits of the rows of a table or a store. A transaction that would exceed one is refused. */
 export interface Quota {
   readonly rows?: number;
@@ -159,8 +162,8 @@ export interface TableOptions<R, P, I> {
   readonly indexes?: I;
   /** Former names of the table, by which older logs and snapshots are read. */
   readonly aliases?: readonly string[];
-  /** Options for reading older rows, by field. */
-  readonly fields?: NoInfer<{ readonly [F in Names<R>]?: FieldNotes<Input<R[F]>> }>;
+  /** Options for reading older rows, by field, or by a path such as `address.zip`. */
+  readonly fields?: NoInfer<{ readonly [F in Names<R>]?: FieldNotes<Input<R[F]>> } & NestedNotes<Names<R>>>;
   /** The most rows, and bytes in all rows, that the table may have. Default: no limits. */
   readonly limits?: Quota;
   /**

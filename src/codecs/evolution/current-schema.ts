@@ -5,7 +5,10 @@ import type { Normalize } from '../values/validate-and-copy.js';
 import type { RowSchema, TableSchema } from '../schema/store-schema.js';
 import type { TableDefinition } from '../definitions/table.js';
 import type { RowOf, Tables } from '../definitions/table-types.js';
-import type { UnknownFieldShapes } from './unknown-field-shapes.js';
+import type { Drop } from '../history/drop-names.js';
+import { notesOf } from '../history/field-notes.js';
+import type { Releases } from '../history/releases.js';
+import type { TablesWithUnknownFields } from './unknown-fields.js';
 import { checkMigrationSteps, type MigrationStep } from './migration-steps.js';
 
 /**
@@ -33,18 +36,18 @@ export interface CurrentTableSchema extends TableSchema, CurrentRowSchema {
   readonly isDerived?: boolean;
 }
 
-/** Names of tables, or all names. */
-export type DroppedTables = Pick<ReadonlySet<string>, 'has'>;
-
 /** The current tables and event types of a store, each sorted by name. */
 export interface CurrentSchema {
   readonly tables: readonly CurrentTableSchema[];
   /** Undefined for a store without events. */
   readonly events: readonly CurrentRowSchema[] | undefined;
-  /** Stored tables that the definitions lack, and whose rows are to be dropped. */
-  readonly drop?: DroppedTables | undefined;
-  /** Collects stored fields that the definitions lack; undefined if they are not to be kept. */
-  readonly unknownFields?: UnknownFieldShapes | undefined;
+  /** The names of the tables, those that were added at run time last. */
+  readonly tableOrder: readonly string[];
+  readonly drop?: Drop | undefined;
+  /** Undefined if stored values that the definitions lack are not to be kept. */
+  readonly unknownFields?: TablesWithUnknownFields | undefined;
+  /** Undefined if data are converted without a history, as in a state machine. */
+  readonly releases?: Releases | undefined;
 }
 
 /** What the definition of an event type says about its data. */
@@ -63,8 +66,9 @@ export interface StoreDefinitions {
   readonly definitions: ReadonlyMap<string, TableDefinition>;
   readonly events?: ReadonlyMap<string, EventSchema>;
   readonly migrate?: unknown;
-  readonly drop?: DroppedTables;
-  readonly unknownFields?: UnknownFieldShapes;
+  readonly drop?: Drop;
+  readonly unknownFields?: TablesWithUnknownFields;
+  readonly releases?: Releases | undefined;
   readonly projections?: readonly { readonly tables: ReadonlyMap<string, unknown> }[];
 }
 
@@ -75,6 +79,7 @@ export function currentSchema({
   migrate = {},
   drop,
   unknownFields,
+  releases,
   projections = [],
 }: StoreDefinitions): CurrentSchema {
   if (!isObject(migrate)) throw invalid('migrate', `must be { table: { 2: (row) => … } }, got ${show(migrate)}`);
@@ -85,7 +90,11 @@ export function currentSchema({
     const isDerived = projections.some((projection) => projection.tables.has(name));
     return { name, primaryKey, bare, version: upcasts.length + 1, row: shape, aliases, upcasts, normalize, isDerived };
   });
-  return { tables: tables.sort(byName), events: eventsToday(events), drop, unknownFields };
+  const types = eventsToday(events);
+  for (const { name, row } of tables) notesOf(row, `tables.${name}`);
+  for (const { name, row } of types ?? []) notesOf(row, `events.${name}`);
+  const tableOrder = [...definitions.keys()];
+  return { tables: tables.sort(byName), events: types, tableOrder, drop, unknownFields, releases };
 }
 
 function eventsToday(events: StoreDefinitions['events']): readonly CurrentRowSchema[] | undefined {
@@ -99,17 +108,4 @@ function eventsToday(events: StoreDefinitions['events']): readonly CurrentRowSch
 
 export function byName(a: RowSchema, b: RowSchema): number {
   return a.name < b.name ? -1 : 1;
-}
-
-/** Finds the current table or event type for a stored one: that of the same name, or with the name as an alias. */
-export function findSuccessor<T extends CurrentRowSchema>(
-  written: RowSchema,
-  today: readonly T[],
-  all: readonly RowSchema[],
-): T | undefined {
-  const namesake = today.find(({ name }) => name === written.name);
-  if (namesake !== undefined) return namesake;
-  // An alias does not apply if the stored schema also has one under the current name.
-  const heir = today.find(({ aliases }) => aliases.includes(written.name));
-  return heir !== undefined && all.some(({ name }) => name === heir.name) ? undefined : heir;
 }

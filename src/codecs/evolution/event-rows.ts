@@ -1,61 +1,93 @@
-import { ByteReader } from '../bytes/byte-reader.js';
-import { ByteWriter } from '../bytes/byte-writer.js';
+import { MemoirError } from '../../platform/errors.js';
 import type { Row } from '../definitions/index-definition.js';
-import { json } from '../json/json-codec.js';
-import type { RowReader } from '../schema/byte-codec.js';
-import { eventNamespace, schemaText, type RowSchema } from '../schema/store-schema.js';
-import { findSuccessor, type CurrentRowSchema } from './current-schema.js';
+import { PlacedDefinition } from '../history/placed-definition.js';
+import { findIdentity } from '../history/schema-history.js';
+import type { CurrentRowSchema } from './current-schema.js';
+import type { ConvertedRow } from './from-ids.js';
+import type { EventOrigin } from './migration-steps.js';
+import { isUnchanged, rowConverter } from './row-converter.js';
+import type { SchemaMapping } from './schema-mapping.js';
+import { toIds } from './to-ids.js';
+import type { UnknownValue } from './unknown-values.js';
 
 /** The table with the events of streams that are state. A row has their `type`, its `version`, and their `data`. */
 export const EVENTS_TABLE = 'memoir.events';
 
-/** Reads data that were written as JSON under a stored schema, and converts them to the current one. */
-type ReaderOf = (written: RowSchema, now: CurrentRowSchema) => RowReader;
+/** The table with the events that effects have yet to handle, in the same fields. */
+export const DELIVERIES_TABLE = 'memoir.deliveries';
 
-type Convert = (row: Row) => Row;
+interface EventRow extends Row, EventOrigin {
+  readonly type: string;
+  readonly version: number;
+  readonly data: Row;
+}
+
+type Convert = (row: EventRow, unknown: readonly UnknownValue[]) => ConvertedRow;
+
+/** True if the events in rows are the same for their writer and for this release. */
+export function hasSameEvents(mapping: SchemaMapping): boolean {
+  const { written, today } = mapping;
+  const isSame = (stored: CurrentRowSchema['name'], i: number): boolean => {
+    const now = today.events![i]!;
+    return now.name === stored && isUnchanged(mapping.asWritten(written.events![i]!), mapping.asDefined(now));
+  };
+  const names = written.events?.map(({ name }) => name) ?? [];
+  return names.length === (today.events?.length ?? 0) && names.every(isSame);
+}
 
 /**
- * Converts the events in the rows of `EVENTS_TABLE` exactly as those of batches are converted. So a state has the same
- * rows whether an older program wrote them or this one. Rows of types that are not defined stay as they are.
- *
- * @param written the event types of the file that has the rows
+ * Converts the events in the rows of these tables exactly as those of batches are converted. So a state has the same
+ * rows whichever release has written them. An event whose type is not defined is kept with ids in place of its names.
  */
-export function eventRowReader(
-  read: RowReader,
-  written: readonly RowSchema[],
-  today: readonly CurrentRowSchema[],
-  readerOf: ReaderOf,
-): RowReader {
-  if (textOf(written) === textOf(today)) return read;
-  const converterOf = (name: string, version: number): Convert => {
-    const known = written.find((one) => one.name === name && one.version === version);
-    // The program that wrote the file did not define the type, and has kept the row.
-    const stored: RowSchema = known ?? { name, version, row: { kind: 'plain' } };
-    const now = findSuccessor(stored, today, written);
-    if (now === undefined || now.version < version) return (row) => row;
-    const isResolved = known !== undefined || version < now.version;
-    const convert = isResolved ? dataConverter(stored, readerOf(stored, now)) : (data: unknown): unknown => data;
-    return (row) => ({ ...row, type: now.name, version: now.version, data: convert(row['data']) });
-  };
+export function eventRowConverter(mapping: SchemaMapping, table: string): (stored: ConvertedRow) => ConvertedRow {
   const converters = new Map<string, Convert>();
-  return (from) => {
-    const row = read(from) as Row & { readonly type: string; readonly version: number };
+  return (stored) => {
+    const row = stored.row as EventRow;
     const key = `${row.version} ${row.type}`;
-    if (!converters.has(key)) converters.set(key, converterOf(row.type, row.version));
-    return converters.get(key)!(row);
+    if (!converters.has(key)) converters.set(key, converterOf(mapping, row));
+    const inData = stored.unknown.map((one) => ({ ...one, path: one.path.slice(1) }));
+    try {
+      const { row: converted, unknown } = converters.get(key)!(row, inData);
+      return { row: converted, unknown: unknown.map((one) => ({ ...one, path: ['data', ...one.path] })) };
+    } catch (error) {
+      // The effect parks such a delivery.
+      if (table === DELIVERIES_TABLE) return stored;
+      throw error;
+    }
   };
 }
 
-function dataConverter({ name, row }: RowSchema, read: RowReader): (data: unknown) => unknown {
-  const { write } = json.coder(row, eventNamespace(name));
-  const to = new ByteWriter();
-  return (data) => {
-    to.at = 0;
-    write(data, to);
-    return read(new ByteReader(to.since(0)));
+/** The id of the type of a row whose writer did not define it. */
+export function idOfKeptType(type: string): string {
+  return type.replace(/#1$/, '');
+}
+
+/** What the data in a row are, and the id of their type. */
+export function storedEventOf(mapping: SchemaMapping, { type, version }: Pick<EventRow, 'type' | 'version'>) {
+  const defined = mapping.written.events?.find((one) => one.name === type && one.version === version);
+  if (defined !== undefined) return { id: mapping.storedId('events', type), writer: mapping.asWritten(defined) };
+  const id = idOfKeptType(type);
+  const identity = findIdentity(mapping.history.events, id);
+  return { id, writer: new PlacedDefinition({ row: { kind: 'plain' }, version, ids: {}, identity, release: -1 }) };
+}
+
+function converterOf(mapping: SchemaMapping, first: EventRow): Convert {
+  const { id, writer } = storedEventOf(mapping, first);
+  const now = mapping.eventWithId(id);
+  if (now === undefined) {
+    const [type, convert] = [mapping.spareName('events', id), toIds(writer)];
+    return (row, unknown) => ({ row: { ...row, type, data: convert(row.data, unknown) }, unknown: [] });
+  }
+  if (now.version < writer.version) return () => refuseNewer(now, writer.version);
+  const convert = rowConverter(mapping, writer, now);
+  return (row, inData) => {
+    const { row: data, unknown } = convert(row.data, inData, row);
+    return { row: { ...row, type: now.name, version: now.version, data }, unknown };
   };
 }
 
-function textOf(events: readonly RowSchema[]): string {
-  return schemaText({ tables: [], events });
+function refuseNewer({ name, version }: CurrentRowSchema, stored: number): never {
+  const reason = `event ${name}: was written by version ${stored}, which is newer than version ${version}`;
+  const message = `this release is older than the data: ${reason}. Deploy a release with the newer \`migrate\` steps`;
+  throw new MemoirError('SchemaIncompatible', message, { reasons: [reason], reason: 'ReleaseTooOld', event: name });
 }

@@ -2,8 +2,15 @@ import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { isObject } from '../values/codec.js';
 import type { Row } from '../definitions/index-definition.js';
 
+/** What a migration step of an event gets to know about its batch. */
+export interface EventOrigin {
+  /** The commit time in milliseconds since 1970. */
+  readonly at: number;
+  readonly meta: Readonly<Record<string, unknown>>;
+}
+
 /** Converts a table's row, or an event's data, from one version to the next. */
-export type MigrationStep = (row: Row) => unknown;
+export type MigrationStep = (row: Row, origin?: EventOrigin) => unknown;
 
 /** Checks the steps to versions 2, 3 …. @throws `DefinitionInvalid` for an invalid or missing step */
 export function checkMigrationSteps(path: string, given: unknown = {}): readonly MigrationStep[] {

@@ -10,9 +10,27 @@ const COMPARISONS_MAX = 2 ** 20;
 const OPEN_MAX = 256;
 
 /** All reasons why rows of the writer's shape cannot be read as the reader's, with paths; empty if they can. */
-export function shapeIncompatibilities(writer: Shape, reader: Shape, what = 'row'): string[] {
-  return isSameShape(writer, reader) ? [] : new SchemaResolution(writer, reader).faults(writer, reader, what);
+export function shapeIncompatibilities(writer: Shape, reader: Shape, what = 'row', match = byName): string[] {
+  return isSameShape(writer, reader) ? [] : new SchemaResolution(writer, reader).faults(writer, reader, what, match);
 }
+
+/** Says where a field of the reader's object gets its value from. */
+export type FieldMatcher = (
+  field: FieldShape,
+  from: RecordShape,
+  to: RecordShape,
+) => {
+  readonly written: FieldShape | undefined;
+  readonly hasDefault: boolean;
+  /** For the fields within the two. */
+  readonly inner: FieldMatcher | undefined;
+};
+
+const byName: FieldMatcher = (field, from) => ({
+  written: writtenField(field, from),
+  hasDefault: field.fallback !== undefined,
+  inner: byName,
+});
 
 export function isSameShape(writer: Shape, reader: Shape): boolean {
   return writer === reader || shapeToJson(writer) === shapeToJson(reader);
@@ -26,35 +44,31 @@ export class SchemaResolution {
   readonly #open = new Set<string>();
   #left = COMPARISONS_MAX;
 
-  /** @param isLossless true to report also what the reader's shape would lose, or could hold only after a conversion */
-  constructor(
-    writer: Shape,
-    reader: Shape,
-    readonly isLossless = false,
-  ) {
+  constructor(writer: Shape, reader: Shape) {
     this.writers = namedShapes(writer);
     this.readers = namedShapes(reader);
   }
 
-  faults(writer: Shape, reader: Shape, path: string): string[] {
+  faults(writer: Shape, reader: Shape, path: string, match: FieldMatcher): string[] {
     if (--this.#left < 0 || this.#open.size > OPEN_MAX) return [`${path}: is too complex to compare`];
     const from = dereference(writer, this.writers);
     const to = dereference(reader, this.readers);
     if (to.kind === 'plain') return [];
-    if (from.kind === 'union') return from.branches.flatMap((branch) => this.faults(branch, to, path));
+    if (from.kind === 'union') return from.branches.flatMap((branch) => this.faults(branch, to, path, match));
     if (from.kind === 'enum') return this.#enumFaults(from, to, path);
     if (to.kind === 'union') {
-      const branch = this.branchFor(from, to);
+      const branch = this.branchFor(from, to, match);
       return branch === undefined
         ? [`${path}: may be ${describe(from)}, for which the current union has no branch`]
-        : this.faults(from, branch, path);
+        : this.faults(from, branch, path, match);
     }
-    if (from.kind === 'record' && to.kind === 'record') return this.#once(from, to, () => this.#fields(from, to, path));
-    if (from.kind === 'tuple' && to.kind === 'tuple') return this.#once(from, to, () => this.#items(from, to, path));
+    if (from.kind === 'record' && to.kind === 'record')
+      return this.#once(from, to, () => this.#fields(from, to, path, match));
+    if (from.kind === 'tuple' && to.kind === 'tuple')
+      return this.#once(from, to, () => this.#items(from, to, path, match));
     if ((from.kind === 'list' || from.kind === 'map') && from.kind === to.kind)
-      return this.faults(from.item, to.item, `${path}.item`);
-    const isReadable = this.isLossless ? from.kind === 'int' && to.kind === 'number' : isPromotable(from.kind, to.kind);
-    return from.kind === to.kind || isReadable
+      return this.faults(from.item, to.item, `${path}.item`, match);
+    return from.kind === to.kind || isPromotable(from.kind, to.kind)
       ? []
       : [`${path}: was written as ${describe(from)}, which cannot be read as ${describe(to)}`];
   }
@@ -63,11 +77,13 @@ export class SchemaResolution {
    * The branch of the reader's union for a shape of the writer: a compatible one, preferably of the same name, else of
    * the same kind. Without one, the most similar branch, so that errors can tell why it does not fit.
    */
-  branchFor(from: Shape, to: UnionShape): Shape | undefined {
+  branchFor(from: Shape, to: UnionShape, match = byName): Shape | undefined {
     const branches = to.branches.map((branch) => dereference(branch, this.readers));
     const alike = branches.filter((branch) => branch.kind === from.kind);
     const namesake = alike.filter((branch) => nameOf(branch) !== undefined && nameOf(branch) === nameOf(from));
-    const holding = [...namesake, ...alike, ...branches].find((branch) => this.faults(from, branch, '').length === 0);
+    const holding = [...namesake, ...alike, ...branches].find(
+      (branch) => this.faults(from, branch, '', match).length === 0,
+    );
     return holding ?? namesake[0] ?? (alike.length === 1 ? alike[0] : undefined);
   }
 
@@ -80,33 +96,38 @@ export class SchemaResolution {
     return found;
   }
 
-  #fields(from: RecordShape, to: RecordShape, path: string): string[] {
-    const kept = new Set(to.fields.map(({ name }) => name));
-    const lost = this.isLossless ? from.fields.filter(({ name }) => !kept.has(name)) : [];
-    const faults = to.fields.flatMap((field) => {
+  #fields(from: RecordShape, to: RecordShape, path: string, match: FieldMatcher): string[] {
+    return to.fields.flatMap((field) => {
       const at = `${path}.${field.name}`;
-      const written = writtenField(field, from);
-      const isSpared = field.optional || field.fallback !== undefined;
+      const { written, hasDefault, inner = byName } = match(field, from, to);
+      const isSpared = field.optional || hasDefault;
+      const advice = `give it a default in the option \`fields\`: { ${pathInOptions(at)}: { default: … } }`;
       if (written === undefined)
-        return isSpared ? [] : [`${at}: is required but missing in older rows: make it optional, or give it a default`];
-      const may = written.optional && !isSpared ? [`${at}: is required but may be missing in older rows`] : [];
-      return [...may, ...this.faults(written.shape, field.shape, at)];
+        return isSpared ? [] : [`${at}: is required but missing in the stored rows: make it optional, or ${advice}`];
+      const may =
+        written.optional && !isSpared ? [`${at}: is required but may be missing in the stored rows: ${advice}`] : [];
+      return [...may, ...this.faults(written.shape, field.shape, at, inner)];
     });
-    return [...lost.map(({ name }) => `${path}.${name}: would be lost`), ...faults];
   }
 
-  #items(from: TupleShape, to: TupleShape, path: string): string[] {
+  #items(from: TupleShape, to: TupleShape, path: string, match: FieldMatcher): string[] {
     if (from.items.length !== to.items.length)
       return [
         `${path}: was written with ${from.items.length} items, but the current definition has ${to.items.length}`,
       ];
-    return from.items.flatMap((item, i) => this.faults(item, to.items[i]!, `${path}.${i}`));
+    return from.items.flatMap((item, i) => this.faults(item, to.items[i]!, `${path}.${i}`, match));
   }
 
   #enumFaults(from: EnumShape, to: Shape, path: string): string[] {
     const lost = from.values.map(fromEnumValue).filter((value) => !matchesShape(to, value, this.readers));
     return lost.length === 0 ? [] : [`${path}: may be ${lost.join(', ')}, which the current definition does not allow`];
   }
+}
+
+/** The key of a field in the option `fields`, given its path in a reason. */
+function pathInOptions(path: string): string {
+  const [, ...names] = path.replaceAll(/\.(item|\d+)(?=\.)/g, '').split('.');
+  return names.length === 1 ? names[0]! : `'${names.join('.')}'`;
 }
 
 /** The writer's field for a field of the reader: that of the same name, else of one of its aliases. */

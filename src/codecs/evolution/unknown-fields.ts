@@ -1,78 +1,95 @@
-import type { ByteCodec, RowCoder, RowReader } from '../schema/byte-codec.js';
-import { tableNamespace, type TableSchema } from '../schema/store-schema.js';
-import { joinFields } from '../shapes/join-fields.js';
-import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';
-import { fieldSplitter, withUnknownFields } from '../values/unknown-fields.js';
+import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
-import type { CurrentSchema, CurrentTableSchema } from './current-schema.js';
-import { writtenField } from './schema-resolution.js';
-import { withFields } from './unknown-field-shapes.js';
+import type { ByteCodec, RowCoder } from '../schema/byte-codec.js';
+import { tableNamespace, type StoreSchema, type TableSchema } from '../schema/store-schema.js';
+import type { FieldShape, Shape } from '../shapes/shape.js';
+import { getOwn, plainObjectClass, setOwn } from '../values/plain-data.js';
+import { unknownValuesOf, withUnknownValues, type UnknownValue } from './unknown-values.js';
 
-/** Reads rows of the same version, and keeps the fields that the definition lacks. */
-export function keepingReader(
-  codec: ByteCodec,
-  written: TableSchema,
-  now: CurrentTableSchema,
-  today: CurrentSchema,
-): RowReader {
-  const namespace = tableNamespace(written.name);
-  const more = unknownFieldsOf(written.row, now, today);
-  if (more === undefined) return codec.resolver(written.row, now.row, namespace);
-  const read = codec.resolver(written.row, withFields(now.row, more), namespace);
-  const split = fieldSplitter(namesOf(now.row), namesOf(more), () => today.unknownFields?.add(now.name, more));
-  return (from) => split(read(from) as Row);
+/** The field in which a row stores the values that its writer does not define, each as `[path, id, value]`. */
+const UNKNOWN_FIELD = { name: 'memoir.unknown', shape: { kind: 'plain' }, optional: true, isUnknown: true } as const;
+
+/** The tables of a store that have had rows with such values. Only these are written with that field. */
+export class TablesWithUnknownFields {
+  readonly #names = new Set<string>();
+
+  /** Increased with each change. */
+  get version(): number {
+    return this.#names.size;
+  }
+
+  add(table: string): void {
+    this.#names.add(table);
+  }
+
+  /** Adds the field to the schemas to write rows with. */
+  addTo<T extends TableSchema>(tables: readonly T[]): readonly T[] {
+    return tables.map((table) =>
+      this.#names.has(table.name) ? { ...table, row: withUnknownField(table.row) } : table,
+    );
+  }
 }
 
-/** Reads rows for migration steps, without the fields that neither their program nor this one knew. */
-export function migrationReader(
-  codec: ByteCodec,
-  written: TableSchema,
-  now: CurrentTableSchema,
-  today: CurrentSchema,
-): RowReader {
-  const { read } = codec.coder(written.row, tableNamespace(written.name));
-  const more = unknownFieldsOf(written.row, now, today, ({ isUnknown }) => isUnknown === true);
-  if (more === undefined) return read;
-  const unknown = new Set(namesOf(more));
-  const known = namesOf(written.row).filter((name) => !unknown.has(name));
-  const split = fieldSplitter(known, [...unknown], () => today.unknownFields?.add(now.name, more));
-  return (from) => split(read(from) as Row);
+export function withUnknownField(row: Shape): Shape {
+  if (row.kind === 'union') return { ...row, branches: row.branches.map(withUnknownField) };
+  return row.kind === 'record' && !hasUnknownField(row) ? { ...row, fields: [...row.fields, UNKNOWN_FIELD] } : row;
 }
 
-/** Encodes and decodes rows with the fields that the writing program did not know. */
+export function hasUnknownField(row: Shape): boolean {
+  return keptFields(row).some(({ name }) => name === UNKNOWN_FIELD.name);
+}
+
+/** True if versions of memoir that do not know the history of a schema would read its data wrongly. */
+export function needsHistory({ tables, record }: StoreSchema): boolean {
+  return record?.history.needsIds === true || tables.some(({ row }) => hasUnknownField(row));
+}
+
+/** The fields that the writer did not define. Formats up to 5 have a field of its own for each value. */
+function keptFields(row: Shape): readonly FieldShape[] {
+  if (row.kind === 'union') return row.branches.flatMap(keptFields);
+  return row.kind === 'record' ? row.fields.filter(({ isUnknown }) => isUnknown === true) : [];
+}
+
+/** Encodes and decodes rows with the values that the writing program did not know. */
 export function storedRowCoder(codec: ByteCodec, { name, row }: TableSchema): RowCoder {
   const coder = codec.coder(row, tableNamespace(name));
-  const fields = row.kind === 'record' ? row.fields : [];
-  const unknown = fields.filter(({ isUnknown }) => isUnknown === true).map((field) => field.name);
-  if (unknown.length === 0) return coder;
-  const split = fieldSplitter(
-    namesOf(row).filter((field) => !unknown.includes(field)),
-    unknown,
-  );
+  const kept = new Set(keptFields(row).map((field) => field.name));
+  if (kept.size === 0) return coder;
+  const Plain = plainObjectClass();
+  const toStored = kept.has(UNKNOWN_FIELD.name) ? inOneField : inOwnFields;
   return {
     schema: coder.schema,
-    write: (one, to) => coder.write(withUnknownFields(one as Row), to),
-    read: (from) => split(coder.read(from) as Row),
+    write: (one, to) => coder.write(toStored(one as Row), to),
+    read(from) {
+      const stored = coder.read(from) as Row;
+      const names = Object.keys(stored);
+      if (!names.some((field) => kept.has(field))) return stored;
+      const defined = new Plain();
+      const values: UnknownValue[] = [];
+      for (const id of names) {
+        const value = getOwn(stored, id);
+        if (!kept.has(id)) setOwn(defined, id, value);
+        else if (id !== UNKNOWN_FIELD.name) values.push({ path: [], id, value });
+        else for (const one of readValues(value)) values.push(one);
+      }
+      return withUnknownValues(defined, values);
+    },
   };
 }
 
-/** The fields of stored rows that a definition lacks, unless they are to be dropped. */
-function unknownFieldsOf(
-  written: Shape,
-  { name, row, isDerived }: CurrentTableSchema,
-  { drop, unknownFields }: CurrentSchema,
-  isWanted: (field: FieldShape) => boolean = () => true,
-): RecordShape | undefined {
-  if (unknownFields === undefined || isDerived === true) return undefined;
-  if (written.kind !== 'record' || row.kind !== 'record') return undefined;
-  const known = new Set(row.fields.map((field) => writtenField(field, written)));
-  const found = written.fields.filter(
-    (field) => !known.has(field) && isWanted(field) && drop?.has(`${name}.${field.name}`) !== true,
-  );
-  if (found.length === 0) return undefined;
-  return joinFields({ ...written, fields: [] }, written, true, new Set(found));
+function inOneField(row: Row): Row {
+  const values = unknownValuesOf(row).map(({ path, id, value }) => [path, id, value]);
+  return values.length === 0 ? row : { ...row, [UNKNOWN_FIELD.name]: values };
 }
 
-function namesOf(row: Shape): readonly string[] {
-  return row.kind === 'record' ? row.fields.map(({ name }) => name) : [];
+function inOwnFields(row: Row): Row {
+  return { ...row, ...Object.fromEntries(unknownValuesOf(row).map(({ id, value }) => [id, value])) };
+}
+
+function readValues(stored: unknown): readonly UnknownValue[] {
+  const isValue = (one: unknown): one is [UnknownValue['path'], string, unknown] =>
+    Array.isArray(one) && one.length === 3 && Array.isArray(one[0]) && typeof one[1] === 'string';
+  if (!Array.isArray(stored) || !stored.every(isValue))
+    throw new ValueError('Damaged', `has an invalid ${UNKNOWN_FIELD.name}`);
+  return stored.map(([path, id, value]) => ({ path, id, value }));
 }

@@ -13,9 +13,13 @@ export function withFieldOptions(shape: Shape, options: unknown, fields: RowFiel
   if (options === undefined) return shape;
   if (!isPlainObject(options))
     throw invalid('fields', `must be an object of { aliases, default } by field, got ${show(options)}`);
-  const byField = new Map(
-    Object.entries(options).map(([name, value]) => [name, readOptions(name, value, fields)] as const),
-  );
+  const byField = new Map<string, Partial<FieldShape>>();
+  for (const [name, value] of Object.entries(options)) {
+    const outer = fields.byName.has(name) ? name : name.split('.')[0]!;
+    const own = readOptions(name, outer, value, fields);
+    const known = byField.get(outer);
+    byField.set(outer, { ...known, ...(outer === name ? own : { nested: [...(known?.nested ?? []), [name, own]] }) });
+  }
   return applyOptions(shape, byField);
 }
 
@@ -26,17 +30,20 @@ function applyOptions(shape: Shape, options: ReadonlyMap<string, Partial<FieldSh
   return { ...shape, fields: shape.fields.map((field) => ({ ...field, ...options.get(field.name) })) };
 }
 
-function readOptions(name: string, value: unknown, { byName }: RowFields): Partial<FieldShape> {
+/** @param outer the field of the row that it is, or is in */
+function readOptions(name: string, outer: string, value: unknown, { byName }: RowFields): Partial<FieldShape> {
   const path = `fields.${name}`;
-  const field = byName.get(name);
+  const field = byName.get(outer);
   if (field === undefined)
     throw invalid(path, `is not a field of the rows: use one of ${[...byName.keys()].join(', ')}`);
   if (!isObject(value)) throw invalid(path, `must be { aliases, default }, got ${show(value)}`);
   refuseUnknownOptions(`${path}.`, value, ['aliases', 'default'], 'is not an option: use aliases, default');
-  const { aliases, default: fallback } = value as FieldNotes;
+  const { aliases, default: given } = value as FieldNotes;
+  const fallback =
+    outer === name && given !== undefined ? readDefault(`${path}.default`, given, field[0]!.codec) : given;
   return {
     ...(aliases !== undefined && { aliases: checkAliases(`${path}.aliases`, aliases) }),
-    ...(fallback !== undefined && { fallback: readDefault(`${path}.default`, fallback, field[0]!.codec) }),
+    ...(fallback !== undefined && { fallback }),
   };
 }
 

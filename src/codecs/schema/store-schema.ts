@@ -1,4 +1,5 @@
 import { ValueError } from '../bytes/value-error.js';
+import type { SchemaRecord } from '../history/schema-history.js';
 import { isPlainObject } from '../values/plain-data.js';
 import { avroName } from '../shapes/avro-names.js';
 import { shapeToJson } from '../shapes/shape-json.js';
@@ -24,6 +25,8 @@ export interface StoreSchema {
   readonly tables: readonly TableSchema[];
   /** The event types; undefined for a store without events, whose batches have no field for them. */
   readonly events: readonly RowSchema[] | undefined;
+  /** The history of the schema as the writer knew it; undefined if it was not stored. `schemaText` leaves it out. */
+  readonly record?: SchemaRecord | undefined;
 }
 
 export function tableNamespace(table: string): string {

@@ -229,13 +229,13 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
 
   #createOwnWrites(): OwnWrites {
     const { parts, id, meta } = this.#start;
-    const { engine, settings, streamState, committer } = parts;
+    const { engine, settings, streamState, checkSkipped, committer } = parts;
     const { events: definitions, development, clock } = settings;
     const own = new Engine(new Map());
     own.begin();
     const rows: ReadRow = (name, key) => this.table(name, true).get(name === STREAMS_TABLE ? key[0] : key);
     const openStream: OpenStream = (...given) => this.#withOldEvents(parts.openStream(...given));
-    const events = { definitions, openStream, streamState, rows, metadata: { streams: this.#streams } };
+    const events = { definitions, openStream, streamState, checkSkipped, rows, metadata: { streams: this.#streams } };
     const at = Math.max(Math.trunc(clock()), committer.lastAt);
     const { lineage, offset } = this;
     const labels = { lineage, offset: offset + 1, at, id, meta };

@@ -3,10 +3,11 @@ import {
   byName,
   currentSchema,
   type CurrentSchema,
-  type DroppedTables,
   type StoreDefinitions,
 } from '../../codecs/evolution/current-schema.js';
-import { UnknownFieldShapes } from '../../codecs/evolution/unknown-field-shapes.js';
+import { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.js';
+import type { Drop } from '../../codecs/history/drop-names.js';
+import type { Releases } from '../../codecs/history/releases.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { isObject } from '../../codecs/values/codec.js';
@@ -24,13 +25,18 @@ import type { EncodedLog } from './encoded-log.js';
 import type { SegmentCodec } from './encoded-segment.js';
 import type { MetadataContent, StoredMetadata } from './stored-metadata.js';
 import { UnknownTables } from './unknown-tables.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import { SkippedEvents } from './skipped-events.js';
 
 /** How rows become bytes, and how rows of other definitions are read. */
 export interface EncodingSettings extends StoreDefinitions {
   readonly codec: ByteCodec;
   readonly migrate: unknown;
-  readonly drop: DroppedTables;
-  readonly unknownFields: UnknownFieldShapes;
+  readonly drop: Drop;
+  readonly unknownFields: TablesWithUnknownFields;
+  /** Undefined for a state machine, which records no history. */
+  readonly releases: Releases | undefined;
+  readonly skippedEvents: SkippedEvents;
   readonly stateHash: boolean;
 }
 
@@ -53,23 +59,23 @@ export interface EncodingParts extends StoreParts, Encodings {
 export function encodingSettings(
   { codec = json, migrate, drop }: { readonly codec?: ByteCodec; readonly migrate?: unknown; readonly drop?: unknown },
   definitions: ReadonlyMap<string, TableDefinition>,
-): Omit<EncodingSettings, 'definitions' | 'events' | 'projections' | 'stateHash'> {
+): Omit<EncodingSettings, 'definitions' | 'events' | 'projections' | 'stateHash' | 'releases'> {
   if (typeof codec !== 'object' || typeof (codec as Partial<ByteCodec> | null)?.coder !== 'function')
     throw invalid('codec', `must be \`avro\` from memoir/avro, or left out for JSON, got ${show(codec)}`);
-  const unknownFields = new UnknownFieldShapes();
-  return { codec, migrate: copyGraph(migrate), drop: droppedTables(drop, definitions), unknownFields };
+  const [unknownFields, skippedEvents] = [new TablesWithUnknownFields(), new SkippedEvents()];
+  return { codec, migrate: copyGraph(migrate), drop: checkDrop(drop, definitions), unknownFields, skippedEvents };
 }
 
 /** @throws `DefinitionInvalid` */
-function droppedTables(given: unknown, definitions: ReadonlyMap<string, TableDefinition>): DroppedTables {
-  if (given === undefined) return new Set();
-  if (given === 'all') return { has: () => true };
+function checkDrop(given: unknown, definitions: ReadonlyMap<string, TableDefinition>): Drop {
+  if (given === undefined) return [];
+  if (given === 'all') return given;
   if (!Array.isArray(given) || given.some((name) => typeof name !== 'string'))
-    throw invalid('drop', `must be a list of table names, or 'all', got ${show(given)}`);
+    throw invalid('drop', `must be a list of names of tables, event types and fields, or 'all', got ${show(given)}`);
   const defined = given.find((name: string) => definitions.has(name)) as string | undefined;
   if (defined !== undefined)
     throw invalid('drop', `the table ${defined} is defined: remove its definition, or leave it out of \`drop\``);
-  return new Set(given as string[]);
+  return [...(given as string[])];
 }
 
 /** Marks the tables whose older rows are converted by `migrate`. */
@@ -77,11 +83,10 @@ export function markMigrated(
   definitions: ReadonlyMap<string, TableDefinition>,
   migrate: unknown,
 ): ReadonlyMap<string, TableDefinition> {
-  if (!isObject(migrate)) return definitions;
   return new Map(
     [...definitions].map(([name, definition]): [string, TableDefinition] => [
       name,
-      { ...definition, isMigrated: Object.hasOwn(migrate, name) },
+      { ...definition, isMigrated: isObject(migrate) && Object.hasOwn(migrate, name) },
     ]),
   );
 }
@@ -98,9 +103,9 @@ export function addEncoding({ settings, log, feed, written }: EncodingParts): vo
 
 export function createEncodings(settings: EncodingSettings, engine: Engine): Encodings {
   const { codec } = settings;
-  const written = cachedBySchema(engine, settings, (schema) => batchFormat(codec, schema));
+  const written = cachedBySchema(engine, settings, (schema) => batchFormat(codec, storedSchema(schema)));
   const current = cachedBySchema(engine, settings, (schema) => schema);
-  const plain = cachedBySchema(engine, settings, (schema) => new SnapshotLayout(codec, schema));
+  const plain = cachedBySchema(engine, settings, (schema) => snapshotLayoutFor(codec, schema, NO_CONTENT));
   const withStreams = cachedBySchema(engine, settings, (schema) => snapshotLayoutFor(codec, schema, ONE_STREAM));
   const snapshotLayout = (content = NO_CONTENT): SnapshotLayout => {
     if (!content.unknown.isEmpty) return snapshotLayoutFor(codec, current(), content);
@@ -119,27 +124,35 @@ const ONE_STREAM: LayoutContent = { ...NO_CONTENT, streams: new Map([['', 1]]) }
  * The encoding of a snapshot with this content. It records the heads of streams even if their event types have been
  * removed, so it needs the event section.
  */
-export function snapshotLayoutFor(
-  codec: ByteCodec,
-  { tables, events, unknownFields }: CurrentSchema,
-  { streams, unknown }: LayoutContent,
-): SnapshotLayout {
-  const all = [...(unknownFields?.addTo(tables) ?? tables), ...unknown.schemas()].sort(byName);
-  return new SnapshotLayout(codec, { tables: all, events: events ?? (streams.size > 0 ? [] : undefined) });
+export function snapshotLayoutFor(codec: ByteCodec, today: CurrentSchema, content: LayoutContent): SnapshotLayout {
+  const { tables, events, record } = storedSchema(today);
+  const kept = content.unknown.schemas();
+  const withIds = kept.filter(({ ids }) => Object.keys(ids).length > 0);
+  const ids = Object.fromEntries(withIds.map((table) => [`tables.${table.schema.name}`, table.ids]));
+  return new SnapshotLayout(codec, {
+    tables: [...tables, ...kept.map(({ schema }) => schema)].sort(byName),
+    events: events ?? (content.streams.size > 0 ? [] : undefined),
+    record: record && { history: record.history, ids: { ...record.ids, ...ids } },
+  });
 }
 
-/** Caches a value that depends on the schema. It is computed again after a table was added. */
+/** The schema that a store writes its data with. */
+function storedSchema(today: CurrentSchema): StoreSchema {
+  const { tables, events, unknownFields, releases } = today;
+  return { tables: unknownFields?.addTo(tables) ?? tables, events, record: releases?.toStore(today) };
+}
+
+/** Caches a value that depends on the schema. It is computed again after the schema or its history has changed. */
 function cachedBySchema<A>(engine: Engine, settings: EncodingSettings, compute: (schema: CurrentSchema) => A): () => A {
-  const { unknownFields } = settings;
-  let tables = 0;
-  let fields = 0;
+  const { unknownFields, releases } = settings;
+  let known = 0;
   let cached: A | undefined;
   return () => {
-    if (cached === undefined || tables !== engine.tables.size || fields !== unknownFields.version) {
-      [tables, fields] = [engine.tables.size, unknownFields.version];
-      const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-      cached = compute({ ...today, tables: unknownFields.addTo(today.tables) });
-    }
+    // All three only grow.
+    const version = engine.tables.size + unknownFields.version + (releases?.version ?? 0);
+    if (cached === undefined || version !== known)
+      cached = compute(currentSchema({ ...settings, definitions: definitionsOf(engine) }));
+    known = version;
     return cached;
   };
 }

@@ -1,18 +1,18 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
-import { migratingReaders } from '../../codecs/evolution/schema-readers.js';
-import { json } from '../../codecs/json/json-codec.js';
+import { isCurrentSchema, migratingReaders } from '../../codecs/evolution/schema-readers.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { readSchema, schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { freezePlain, sizeOf } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Entry, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { BatchDecoder, type UnknownDataSink } from '../../log/format/batch-coder.js';
-import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { Scheduler } from '../../platform/time-slices.js';
 import { EncodedBatch } from './encoded-batch.js';
 import type { EncodingParts } from './encoding-feature.js';
+import { codecOf, schemaInNotes } from '../../log/format/schema-notes.js';
+import type { SkippedEvents } from './skipped-events.js';
 
 export interface LogReadOptions {
   readonly durableLog: ReadableLog;
@@ -22,22 +22,23 @@ export interface LogReadOptions {
   readonly stateHash: boolean;
   readonly onError: (error: unknown) => void;
   readonly scheduler: Scheduler;
-  readonly unknown: UnknownDataSink;
+  /** Receives the rows of tables that are not defined. Default: they are ignored. */
+  readonly unknown?: Pick<UnknownDataSink, 'changeUnknown'> | undefined;
+  readonly skippedEvents?: SkippedEvents;
   /** Called for each entry before it is decoded. */
   readonly onEntry?: (entry: Entry) => void;
   /** Called for the schema of a snapshot, with offset 0, and whenever that of the batches changes. */
   readonly onSchema?: (written: StoreSchema, from: number) => void;
 }
 
-/** @param unknown receives what the log has of tables and event types that are not defined */
 export function logReadOptions(
   settings: EncodingParts['settings'],
   durableLog: ReadableLog,
   today: CurrentSchema,
-  unknown: UnknownDataSink,
+  unknown?: LogReadOptions['unknown'],
 ): LogReadOptions {
-  const { codec, development, onError, stateHash } = settings;
-  return { durableLog, codec, development, stateHash, onError, today, scheduler: platform, unknown };
+  const { codec, development, onError, stateHash, skippedEvents } = settings;
+  return { durableLog, codec, development, stateHash, onError, today, scheduler: platform, unknown, skippedEvents };
 }
 
 /**
@@ -119,7 +120,8 @@ function entryReader(parts: EntryDecoderParts): (entry: Entry) => StoredBatch {
     const { offset, schema } = entry;
     parts.onEntry?.(entry);
     let reader = readers.get(schema.fingerprint);
-    if (reader === undefined) readers.set(schema.fingerprint, (reader = createBatchReader(schema, parts)));
+    if (reader === undefined || reader.historyVersion !== parts.today.releases?.version)
+      readers.set(schema.fingerprint, (reader = createBatchReader(schema, parts)));
     if (reader !== last) parts.onSchema?.(reader.written, offset);
     last = reader;
     return new StoredBatch(entry, reader);
@@ -145,25 +147,28 @@ interface BatchReader {
   readonly written: StoreSchema;
   /** True if the batches were written with the current codec and schema. */
   readonly isCurrent: boolean;
+  /** That of the history along which it converts them. */
+  readonly historyVersion: number | undefined;
 }
 
 function createBatchReader(
   { notes }: WrittenSchema,
-  { codec, today, unknown, development }: Pick<LogReadOptions, 'codec' | 'today' | 'unknown' | 'development'>,
+  { codec, today, unknown, skippedEvents, development }: EntryDecoderParts,
 ): BatchReader {
-  const name = notes['memoir.codec'];
-  const found = [codec, json].find((one) => one.name === name);
-  if (found === undefined)
-    throw new MemoirError('FormatUnknown', `batches were written with the codec ${name}: pass it as { codec }`);
+  const found = codecOf(notes, codec);
   try {
-    const written = readSchema(notes['memoir.schema'] ?? '');
-    const decoder = new BatchDecoder(migratingReaders(found, written, today, 'the log'), unknown);
+    const written = schemaInNotes(notes);
+    const decoder = new BatchDecoder(migratingReaders(found, written, today, 'the log'), {
+      changeUnknown: (...change) => unknown?.changeUnknown(...change),
+      skipEvent: ({ stream, position, id }) => id !== undefined && skippedEvents?.add(stream, position, id),
+    });
     const decode = (body: Uint8Array, offset: number): AnyBatch => {
       const batch = decodeBatch(decoder, body, offset);
       if (development) for (const part of [...batch.changes, ...batch.events]) freezePlain(part);
       return batch;
     };
-    return { decode, written, isCurrent: found === codec && schemaText(written) === schemaText(today) };
+    const isCurrent = found === codec && isCurrentSchema(written, today);
+    return { decode, written, isCurrent, historyVersion: today.releases?.version };
   } catch (error) {
     throw toMemoirError(error, 'the header of a log file');
   }

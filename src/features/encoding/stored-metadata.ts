@@ -1,5 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import type { TableSchema } from '../../codecs/schema/store-schema.js';
+import type { UnknownTable } from '../../codecs/evolution/unknown-table.js';
+import { NO_EVENTS } from '../../log/format/batch-coder.js';
+import { skippedBeside } from '../../log/format/event-coder.js';
 import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
 import { hashedSequences, isHashedSequence } from '../../log/format/dependency-sequences.js';
@@ -125,7 +127,7 @@ export class StoredMetadata extends StoreMetadata {
   override apply(batch: AnyBatch, head = batch.offset, hashed = batch): void {
     const { id, offset, at, hasGeneratedId, sequences, events } = batch;
     if (sequences !== undefined) for (const [name, last] of Object.entries(sequences)) this.setSequence(name, last);
-    if (events.length > 0) this.#applyEvents(events);
+    if (events !== NO_EVENTS) this.#applyEvents(events);
     if (id !== undefined && hasGeneratedId !== true && offset > head - this.idWindow) {
       const added = { id, offset, at };
       this.ids.add(added);
@@ -174,11 +176,12 @@ export class StoredMetadata extends StoreMetadata {
   }
 
   #applyEvents(events: AnyBatch['events']): void {
-    for (const { stream, position } of events) if (stream !== undefined) this.advanceStream(stream, position!);
+    for (const { stream, position } of events) if (stream !== undefined) this.#advanceStream(stream, position!);
+    for (const { stream, position } of skippedBeside(events) ?? []) this.#advanceStream(stream, position);
   }
 
   /** Records that a stream has an event at a position. */
-  advanceStream(stream: string, position: number): void {
+  #advanceStream(stream: string, position: number): void {
     if (position <= (this.#streams.get(stream) ?? 0)) return;
     if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
     this.#streamsCaptured = false;
@@ -221,21 +224,19 @@ export class StoredMetadata extends StoreMetadata {
   }
 
   /** Applies a row change of a table that the definitions lack, unless its batch was applied before. */
-  changeUnknown(table: TableSchema, key: unknown, after: Row | undefined, offset: number): void {
+  changeUnknown(table: UnknownTable, key: unknown, after: Row | undefined, offset: number): void {
     this.lastPartial = offset;
     if (offset <= this.head) return;
     if (this.#unknownCaptured) this.#unknown = this.#unknown.copy();
     this.#unknownCaptured = false;
     const before = this.#unknown.put(table, key, after);
-    this.hash?.replace(tableLabel(table.name), before, after);
+    this.hash?.replace(tableLabel(table.general.schema.name), before, after);
   }
 
   /** Removes the rows of a table that has got a definition. */
   forgetUnknown(table: string): void {
-    const rows = this.#unknown.rowsOf(table);
-    if (rows === undefined) return;
     this.#unknown = this.#unknown.copy();
-    this.#unknown.delete(table);
+    const rows = this.#unknown.delete(table);
     this.#unknownCaptured = false;
     for (const row of rows) this.hash?.replace(tableLabel(table), row, undefined);
   }

@@ -1,19 +1,19 @@
 import { toBase64Url } from '../../codecs/bytes/base64url.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { joinRows } from '../../codecs/evolution/schema-resolution.js';
+import type { KeptSchema, UnknownTable } from '../../codecs/evolution/unknown-table.js';
 import { compareKeys, toKey, type Key } from '../../codecs/keys/key.js';
 import { encodeKey } from '../../codecs/keys/key-encoding.js';
-import type { TableSchema } from '../../codecs/schema/store-schema.js';
+import { schemaText } from '../../codecs/schema/store-schema.js';
 import { tupleOf } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
 
-interface UnknownTable {
-  /** The newest schema that its rows were written with. */
-  written: TableSchema;
-  /** A schema for all of its rows; undefined if there is none. */
-  joined: TableSchema | undefined;
-  readonly rows: Map<string, { readonly key: Key; readonly row: Row }>;
+interface KeptTable {
+  /** How its newest row was written. */
+  newest: UnknownTable;
+  /** `same` if all its rows were written so, and `versions` if no schema fits them all. */
+  mix: 'same' | 'definitions' | 'versions';
+  readonly rows: Map<string, { readonly key: Key; readonly row: Row; readonly of: UnknownTable }>;
 }
 
 /**
@@ -21,9 +21,9 @@ interface UnknownTable {
  * can read them here, but every snapshot contains them.
  */
 export class UnknownTables {
-  readonly #tables: Map<string, UnknownTable>;
+  readonly #tables: Map<string, KeptTable>;
 
-  constructor(tables: ReadonlyMap<string, UnknownTable> = new Map()) {
+  constructor(tables: ReadonlyMap<string, KeptTable> = new Map()) {
     this.#tables = new Map([...tables].map(([name, table]) => [name, { ...table, rows: new Map(table.rows) }]));
   }
 
@@ -36,58 +36,72 @@ export class UnknownTables {
   }
 
   /** Sets or deletes the row with a key, in the form that callers use. Returns the row that it replaces. */
-  put(schema: TableSchema, given: unknown, row: Row | undefined): Row | undefined {
-    const { rows } = this.#tableOf(schema);
-    const key = toKey(tupleOf(given), { table: schema.name, index: PRIMARY });
+  put(of: UnknownTable, given: unknown, row: Row | undefined): Row | undefined {
+    const { rows } = this.#tableOf(of);
+    const key = toKey(tupleOf(given), { table: of.general.schema.name, index: PRIMARY });
     const id = toBase64Url(encodeKey(key));
     const before = rows.get(id)?.row;
     if (row === undefined) rows.delete(id);
-    else rows.set(id, { key, row });
+    else rows.set(id, { key, row, of });
     return before;
   }
 
-  delete(table: string): void {
+  /** Removes a table, and returns its rows as they were put. */
+  delete(table: string): readonly Row[] {
+    const rows = Array.from(this.#tables.get(table)?.rows.values() ?? [], ({ row }) => row);
     this.#tables.delete(table);
+    return rows;
+  }
+
+  /** The name of the table that has one of some ids. */
+  nameWithId(ids: readonly string[]): string | undefined {
+    return [...this.#tables].find(([name, { newest }]) => ids.includes(newest.general.ids[''] ?? name))?.[0];
   }
 
   /** @throws `SchemaIncompatible` if a table has rows that only a program with its definition can convert */
-  schemas(): readonly TableSchema[] {
-    return [...this.#tables].map(([name, { joined }]) => {
-      if (joined !== undefined) return joined;
-      const reason = `${name}: has rows of different versions`;
-      throw new MemoirError(
-        'SchemaIncompatible',
-        `table ${name} is not defined here, and has rows of different versions, which no snapshot can contain: save ` +
-          'one with a program that defines the table, or drop it with `drop`',
-        { table: name, reasons: [reason] },
-      );
-    });
+  schemas(): readonly KeptSchema[] {
+    return [...this.#tables.keys()].map((name) => this.schemaOf(name));
+  }
+
+  /** The schema of `rowsOf`. @throws as `schemas` */
+  schemaOf(name: string): KeptSchema {
+    const { newest, mix } = this.#tables.get(name)!;
+    if (mix !== 'versions') return mix === 'same' ? newest.asWritten : newest.general;
+    const reason = `${name}: has rows of different versions`;
+    throw new MemoirError(
+      'SchemaIncompatible',
+      `table ${name} is not defined here, and has rows of different versions, which no snapshot can contain: save ` +
+        'one with a program that defines the table, or drop it with `drop`',
+      { table: name, reasons: [reason] },
+    );
   }
 
   /** The rows in the order of their keys; undefined for a table that is not among these. */
   rowsOf(name: string): readonly Row[] | undefined {
     const table = this.#tables.get(name);
     if (table === undefined) return undefined;
-    return [...table.rows.values()].sort((a, b) => compareKeys(a.key, b.key)).map(({ row }) => row);
+    const rows = [...table.rows.values()].sort((a, b) => compareKeys(a.key, b.key));
+    return rows.map(({ row, of }) => (table.mix === 'same' ? row : of.generalize(row)));
   }
 
-  #tableOf(schema: TableSchema): UnknownTable {
-    const known = this.#tables.get(schema.name);
-    if (known === undefined) {
-      const table = { written: schema, joined: schema, rows: new Map() };
-      this.#tables.set(schema.name, table);
+  #tableOf(of: UnknownTable): KeptTable {
+    const { name } = of.general.schema;
+    const known = this.#tables.get(name);
+    if (known === undefined || known.rows.size === 0) {
+      const table: KeptTable = { newest: of, mix: 'same', rows: new Map() };
+      this.#tables.set(name, table);
       return table;
     }
-    if (known.written === schema) return known;
-    known.written = schema;
-    known.joined = known.rows.size === 0 ? schema : known.joined && joinSchemas(known.joined, schema);
+    if (known.newest === of) return known;
+    if (!isSame(known.newest.general, of.general)) known.mix = 'versions';
+    else if (known.mix === 'same' && !isSame(known.newest.asWritten, of.asWritten)) known.mix = 'definitions';
+    known.newest = of;
     return known;
   }
 }
 
-/** A schema for rows of both; undefined if there is none. */
-function joinSchemas(older: TableSchema, newer: TableSchema): TableSchema | undefined {
-  const isSameKey = older.bare === newer.bare && older.primaryKey.join('\0') === newer.primaryKey.join('\0');
-  const row = isSameKey && older.version === newer.version ? joinRows(older.row, newer.row) : undefined;
-  return row && { ...newer, row };
+function isSame(a: KeptSchema, b: KeptSchema): boolean {
+  const textOf = ({ schema, ids }: KeptSchema): string =>
+    schemaText({ tables: [schema], events: undefined }) + JSON.stringify(ids);
+  return textOf(a) === textOf(b);
 }

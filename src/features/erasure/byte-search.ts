@@ -1,6 +1,7 @@
-import { findSuccessor, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
-import { writtenField } from '../../codecs/evolution/schema-resolution.js';
-import { readSchema, type StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import type { Position } from '../../codecs/history/position.js';
+import { schemaInNotes } from '../../log/format/schema-notes.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import { tupleOf } from '../../log/batch.js';
 import type { Entry } from '../../log/byte-log.js';
@@ -62,14 +63,16 @@ export function textOfKey({ definition }: TableState, key: unknown): string | un
 
 /**
  * Returns a function that applies a search for the texts of keys to an entry of a log. It finds all entries from before
- * a text of a key was one: literals are encoded as numbers.
+ * a text of a key was one: literals are encoded as numbers. It also finds those with events from before a migration
+ * step, which can compose a text.
  */
 export function entrySearch(today: CurrentSchema): (entry: Entry, search: ByteSearch) => boolean {
   const searchable = new Map<string, boolean>();
   return ({ body, schema: { fingerprint, notes } }, search) => {
     let hasTexts = searchable.get(fingerprint);
     if (hasTexts === undefined) {
-      hasTexts = hasTextKeys(readSchema(notes['memoir.schema'] ?? ''), today);
+      const mapping = SchemaMapping.of(schemaInNotes(notes), today);
+      hasTexts = hasTextKeys(mapping) && !mapping.hasEventSteps;
       searchable.set(fingerprint, hasTexts);
     }
     return !hasTexts || search(body);
@@ -77,12 +80,15 @@ export function entrySearch(today: CurrentSchema): (entry: Entry, search: ByteSe
 }
 
 /** True if the keys of stored rows have texts wherever they have them today. */
-function hasTextKeys({ tables }: StoreSchema, today: CurrentSchema): boolean {
-  return tables.every((table) => {
-    const { row: from } = table;
-    const now = findSuccessor(table, today.tables, tables);
-    if (now === undefined || now.row.kind !== 'record' || from.kind !== 'record') return true;
-    const keys = now.row.fields.filter(({ name, shape }) => now.primaryKey.includes(name) && shape.kind === 'string');
-    return keys.every((field) => writtenField(field, from)?.shape.kind === 'string');
+function hasTextKeys(mapping: SchemaMapping): boolean {
+  return mapping.written.tables.every((table) => {
+    const now = mapping.tableOf(table.name);
+    if (now === undefined) return true;
+    const writer = mapping.asWritten(table);
+    const reader = mapping.asDefined(now);
+    const isText = ({ definitions }: Position): boolean => definitions.every(({ shape }) => shape.kind === 'string');
+    const keys = now.primaryKey.map((name) => reader.root.fields.get(name)!).filter(isText);
+    const stored = [...writer.root.fields.values()].filter(isText).map((position) => writer.idAt(position));
+    return keys.every((key) => reader.idsAt(key).some((id) => stored.includes(id)));
   });
 }

@@ -9,9 +9,12 @@ import type { Findings } from './findings.js';
 import { fixedTextsOf, WITHOUT_CODEC, type FixedTexts } from './fixed-texts.js';
 import type { RowPatches } from './row-patches.js';
 import { TextReplacer } from './text-replacer.js';
+import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { StoredEventType } from './stored-names.js';
 
 /** The batch that data come from. */
-export interface Origin {
+export interface Origin extends EventOrigin {
   readonly offset: number;
   /** True if it has changed the erased row, and no other row of its table. */
   readonly isOwn: boolean;
@@ -73,29 +76,32 @@ export class DataScrubber {
     return false;
   }
 
-  /**
-   * An event that was in a stream with an old text in its name is in no stream.
-   *
-   * @param version that of the event type when the event was stored; default: the present one
-   */
-  event(event: AnyEvent, origin: Origin, version = Infinity): AnyEvent {
+  /** The fields that the definition of a stored event type declares as personal, under their stored names. */
+  personalFields({ name, namesOf }: StoredEventType): readonly string[] {
+    const rules = (name === undefined ? undefined : this.#events.get(name)?.personal) ?? [];
+    return rules.flatMap(({ fields }) => [...fields.keys()]).flatMap(namesOf);
+  }
+
+  /** An event that was in a stream with an old text in its name is in no stream. @throws `SchemaIncompatible` */
+  event(event: AnyEvent, origin: Origin, stored: StoredEventType): AnyEvent {
     const { type, stream } = event;
     const { offset } = origin;
-    const definition = this.#events.get(type) ?? [...this.#events.values()].find((one) => one.aliases.includes(type));
+    const definition = stored.name === undefined ? undefined : this.#events.get(stored.name);
     const fixed = definition === undefined ? WITHOUT_CODEC : fixedTextsOf(definition.shape);
     const place = { offset, place: 'event', event: type } as const;
     const context = origin.isOwn || [stream, event.data];
     const data =
       definition?.personal === undefined
         ? this.#searched(event.data, fixed, context, place)
-        : this.#unsearched(this.#declared.event(event, definition, version, offset), fixed, place);
+        : this.#unsearched(this.#declared.event(event, definition, stored, origin), fixed, place);
+    if (data !== event.data && stored.hasForeignSteps) throw foreignStepsError(type, offset);
     if (data !== event.data) this.check?.event(type, event.data, data);
     if (this.isGone(stream, { ...place, place: 'stream' }))
       return { ...event, data, stream: undefined, position: undefined };
     return data === event.data ? event : { ...event, data };
   }
 
-  meta(meta: Meta, { offset, isOwn }: Origin): Meta {
+  meta(meta: Meta, { offset, isOwn }: Pick<Origin, 'offset' | 'isOwn'>): Meta {
     const place = { offset, place: 'meta' } as const;
     const { inMeta } = this.#declared;
     if (inMeta.size === 0) return this.#searched(meta, WITHOUT_CODEC, isOwn || [meta], place);
@@ -135,4 +141,10 @@ export class DataScrubber {
       reasons.push('spared');
     for (const reason of reasons) this.#findings.addDoubt({ ...place, reason, isReplaced: false });
   }
+}
+
+function foreignStepsError(event: string, offset: number): MemoirError {
+  const reason = `event ${event}: this release is older than its migration steps, and cannot try them`;
+  const message = `${reason}. Nothing was erased. Erase with the newer release`;
+  return new MemoirError('SchemaIncompatible', message, { event, offset, reasons: [reason], reason: 'ReleaseTooOld' });
 }

@@ -6,7 +6,8 @@ import { equalPlain } from '../../codecs/values/equality.js';
 import { getOwn } from '../../codecs/values/plain-data.js';
 import type { AnyEvent, Meta } from '../../log/batch.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
-import { presentData } from '../events/stored-event.js';
+import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
+import type { StoredEventType } from './stored-names.js';
 import type { FieldValue, RowPatch } from './erasure-plan.js';
 import { ERASED_TEXT } from './old-texts.js';
 import { withFields, type RowPatches } from './row-patches.js';
@@ -55,29 +56,30 @@ export class DeclaredFields {
   /**
    * The data of an event, in the form in which they are stored.
    *
-   * @param version that of the event type when they were stored
    * @throws `SchemaIncompatible` if a migration step would bring a value back
    */
-  event({ type, data, stream }: AnyEvent, definition: EventDefinition, version: number, offset: number): Row {
-    const { shape, personal = [], migrations } = definition;
+  event(
+    { type, data, stream }: AnyEvent,
+    definition: EventDefinition,
+    stored: StoredEventType,
+    origin: EventOrigin & { readonly offset: number },
+  ): Row {
+    const { shape, personal = [] } = definition;
     if (!personal.some(({ table }) => this.#patches.hasTable(table))) return data;
-    const present = presentData(definition, { data, version }) as Row;
-    const fields = this.#replacements(personal, present, stream, offset);
+    const present = stored.toPresent(data, origin);
+    const fields = this.#replacements(personal, present, stream, origin.offset);
     if (fields.length === 0) return data;
-    const isMigrated = version <= migrations.length;
-    const nameOf = (field: string): string => {
-      const aliases = shape.kind === 'record' ? shape.fields.find(({ name }) => name === field)?.aliases : undefined;
-      const named = [field, ...(aliases ?? [])].find((name) => Object.hasOwn(data, name));
-      if (named !== undefined || !isMigrated) return named ?? field;
+    const namesOf = (field: string): readonly string[] => {
+      const names = stored.namesOf(field).filter((name) => Object.hasOwn(data, name));
+      if (names.length > 0 || !stored.isMigrated) return names;
       // A step that renames a field keeps its value.
-      return Object.keys(data).find((name) => equalPlain(data[name], getOwn(present, field))) ?? field;
+      return Object.keys(data)
+        .filter((name) => equalPlain(data[name], getOwn(present, field)))
+        .slice(0, 1);
     };
-    const masked = withFields(data, fields, shape, nameOf);
-    if (
-      isMigrated &&
-      !equalPlain(presentData(definition, { data: masked, version }), withFields(present, fields, shape))
-    )
-      throw migrationError(type, offset);
+    const masked = withFields(data, fields, shape, namesOf);
+    if (stored.isMigrated && !equalPlain(stored.toPresent(masked, origin), withFields(present, fields, shape)))
+      throw migrationError(type, origin.offset);
     return masked;
   }
 

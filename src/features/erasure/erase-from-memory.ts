@@ -33,6 +33,7 @@ export function* eraseFromMemory(parts: ErasureParts, scrubber: Scrubber, offset
   yield* log.erase(batch, scrubber.mayChange);
   const isGone = (name: string): boolean => scrubber.isNamedAfter(name);
   streamIndexOf(log).remove(isGone);
+  settings.skippedEvents.forget(isGone);
   for (const metadata of allMetadata) metadata.erase(batch, isGone);
   retention.eraseBefore(offset);
   reconstruction.forget();

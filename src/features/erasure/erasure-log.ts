@@ -10,6 +10,7 @@ import { entrySearch, type ByteSearch } from './byte-search.js';
 import type { ErasureParts } from './erasure-parts.js';
 import { batchesInMemory, forEachInSlices, type BatchSource } from './history.js';
 import { StoredLogChange, type StoredErasure } from './stored-log-change.js';
+import { writtenRowFinder } from './written-rows.js';
 
 /** How an erasure reaches the batches of a store, wherever they are. */
 export interface ErasureLog extends BatchSource {
@@ -19,8 +20,6 @@ export interface ErasureLog extends BatchSource {
   rewrite(change: StoredErasure): Promise<LogRewrite | undefined>;
   /** Finds what `rewrite` would find and refuse, without writing anything. */
   rehearse(change: StoredErasure): Promise<void>;
-  /** Runs the last step of an erasure, and again if another process has written to the log first. */
-  repeat?<A>(step: () => Promise<A>): Promise<A>;
   /** Commits the batch that `append` makes together with the prepared files. */
   commit(append: () => AnyBatch, rewrite: LogRewrite | undefined): RewrittenFiles | Promise<RewrittenFiles>;
   /** Runs the step that calls `commit`, again if another process that shares the log was first. */
@@ -130,16 +129,19 @@ export function durableErasureLog(
 ): ErasureLog {
   const { settings, engine, committer } = parts;
   const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-  const ignored = { changeUnknown: () => undefined, advanceStream: () => undefined };
   if (durableLog.rewrite === undefined) throw refusedError();
   return {
     alone,
     floor: () => durableLog.floor,
     batches: (from, to, isWanted) =>
       decodeBatches(
-        logReadOptions(settings, durableLog, today, ignored),
+        logReadOptions(settings, durableLog, today),
         wantedEntries(durableLog.read(from, to), isWanted, today),
       ),
+    async *writtenRows(table, { floor, head }, isWanted) {
+      const find = writtenRowFinder(table, settings.codec, today);
+      for await (const entry of wantedEntries(durableLog.read(floor, head), isWanted, today)) yield find(entry);
+    },
     rewrite: (erasure) => durableLog.rewrite!(new StoredLogChange(erasure, settings.codec, today)),
     async rehearse(erasure) {
       const { floor, head, shelf } = durableLog;

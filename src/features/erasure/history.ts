@@ -6,6 +6,7 @@ import { SLICE_MS, TimeSlice } from '../../platform/time-slices.js';
 import { EVERYTHING, type ByteSearch } from './byte-search.js';
 import type { ErasureParts } from './erasure-parts.js';
 import { keyId } from './erasure-plan.js';
+import type { WrittenRow } from './written-rows.js';
 
 /** Where the batches of a store are read from. */
 export interface BatchSource {
@@ -13,6 +14,12 @@ export interface BatchSource {
   readonly floor: () => number;
   /** The batches between two offsets, inclusive. May leave out those for whose bytes `isWanted` returns false. */
   batches(from: number, to: number, isWanted: ByteSearch): AsyncIterable<AnyBatch> | Iterable<AnyBatch>;
+  /** Of each of these batches, the rows of a table as they were written, if that was under other definitions. */
+  writtenRows?(
+    table: string,
+    range: Record<'floor' | 'head', number>,
+    isWanted: ByteSearch,
+  ): AsyncIterable<readonly WrittenRow[]>;
 }
 
 /** The batches that a store has in memory. */
@@ -49,6 +56,8 @@ export class History {
   readonly floor: number;
   readonly head: number;
   readonly tables: readonly string[];
+  /** False if all data are known to have been written under the present definitions. */
+  readonly hasOtherDefinitions: boolean;
   readonly #parts: ErasureParts;
   readonly #source: BatchSource;
   readonly #view: ReturnType<ErasureParts['views']['open']>;
@@ -59,6 +68,7 @@ export class History {
     this.floor = source.floor();
     this.head = log.head;
     this.tables = [...parts.engine.tables.keys()];
+    this.hasOtherDefinitions = (parts.settings.releases?.of().history.releases.length ?? 0) > 1;
     this.#parts = parts;
     this.#source = source;
     this.#view = views.open('erase()');
@@ -78,6 +88,14 @@ export class History {
     await forEachInSlices(this.#source.batches(this.floor, this.head, isWanted), (batch) => {
       this.#parts.streams.checkOpen();
       visit(batch);
+    });
+  }
+
+  /** Visits the versions of the rows of a table that were written under other definitions. */
+  async forEachWrittenRow(table: string, visit: (row: WrittenRow) => void, isWanted: ByteSearch): Promise<void> {
+    if (this.floor > this.head) return;
+    await forEachInSlices(this.#source.writtenRows?.(table, this, isWanted) ?? [], (rows) => {
+      for (const row of rows) visit(row);
     });
   }
 

@@ -6,6 +6,8 @@ import { keyId, type ErasurePlan, type OldText } from './erasure-plan.js';
 import { fixedTextsOf } from './fixed-texts.js';
 import { foldCase } from './letter-case.js';
 import { textFinder, type FindTexts } from './text-search.js';
+import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
+import type { WrittenRow } from './written-rows.js';
 
 /** Takes the place of a text where the caller has given no replacement. */
 export const ERASED_TEXT = 'erased';
@@ -73,13 +75,29 @@ export class OldTexts {
     for (const row of this.#versionsIn(batch, true)) this.addRow(row);
   }
 
-  addRow(row: Row | undefined): void {
+  addWritten({ key, row, literals }: WrittenRow): void {
+    if (this.#isErased(key)) this.addRow(row, literals);
+  }
+
+  compareWritten({ key, row }: WrittenRow): void {
+    this.#compare(row, key);
+  }
+
+  /** @param literals those of the type that the row was written with */
+  addRow(row: Row | undefined, literals = this.#literals): void {
     const { fields: erased } = this.#erased;
-    for (const [field, value] of Object.entries(row ?? {})) {
+    for (const [field, value] of Object.entries(row === undefined ? {} : withUnknownFields(row))) {
       const isKept = erased !== undefined && !Object.hasOwn(erased, field);
       for (const text of textsIn(value)) {
-        if (isKept) this.#kept.add(text);
-        if (isKept || text === '' || this.#literals.has(text) || this.#found.get(text)?.has(field) === true) continue;
+        if (isKept && Object.hasOwn(row!, field)) this.#kept.add(text);
+        if (
+          isKept ||
+          text === '' ||
+          literals.has(text) ||
+          this.#literals.has(text) ||
+          this.#found.get(text)?.has(field) === true
+        )
+          continue;
         this.#found.set(text, (this.#found.get(text) ?? new Set<string>()).add(field));
         this.#finders = undefined;
       }
@@ -92,12 +110,20 @@ export class OldTexts {
   }
 
   compareRow(row: Row): void {
-    const { table } = this.#erased;
+    this.#compare(row, this.#erased.table.keyOf(row));
+  }
+
+  #isErased(key: unknown): boolean {
+    return keyId(this.#erased.table.name, key) === this.#id;
+  }
+
+  #compare(given: Row, key: unknown): void {
+    const row = withUnknownFields(given);
     this.#finders ??= this.#createFinders();
     for (const [field, find] of this.#finders) {
       for (const value of textsIn(getOwn(row, field))) {
         for (const { found } of find(foldCase(value))) {
-          if (keyId(table.name, table.keyOf(row)) === this.#id) return;
+          if (this.#isErased(key)) return;
           const values = this.#others.get(found) ?? new Set();
           if (values.size <= SPARED_MAX) this.#others.set(found, values.add(value));
         }

@@ -7,7 +7,7 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import { byteSearch, rowSearch } from './byte-search.js';
 import { checkReplacements } from './check-replacements.js';
-import { eraseCopies } from './erase-copies.js';
+import { eraseCopies, eraseUnknownValues } from './erase-copies.js';
 import type { ErasureParts } from './erasure-parts.js';
 import type { ErasurePlan } from './erasure-plan.js';
 import { EVENT_COPIES } from './event-copies.js';
@@ -142,6 +142,7 @@ export class PreparedErasure {
     const { engine, offset, at, id } = tx;
     scrubber.last = offset;
     writeErasure(tx, request);
+    eraseUnknownValues(tx, request, scrubber);
     const changes = engine.changes(changeOf);
     const broken = deferredError(tx, parts.settings.references, changes);
     if (broken !== undefined) throw broken;
@@ -173,9 +174,13 @@ async function collectTexts(request: ErasureRequest, history: History): Promise<
   const texts = new OldTexts(request);
   texts.addRow(history.row(table.name, key));
   await history.forEachBatch((batch) => texts.addBatch(batch), rowSearch([request]));
+  // Fields that are not defined any more go with the row.
+  const hasOthers = request.fields === undefined && history.hasOtherDefinitions;
+  if (hasOthers) await history.forEachWrittenRow(table.name, (row) => texts.addWritten(row), rowSearch([request]));
   const { compared } = texts;
   if (compared.length === 0) return texts;
   await history.forEachBatch((batch) => texts.compareBatch(batch), byteSearch(compared));
+  if (hasOthers) await history.forEachWrittenRow(table.name, (row) => texts.compareWritten(row), byteSearch(compared));
   if (history.floor > 1) await forEachInSlices(history.rows(table.name), (row) => texts.compareRow(row));
   return texts;
 }

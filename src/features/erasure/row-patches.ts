@@ -68,13 +68,18 @@ export function correctingChanges({ engine, offset }: OpenTransaction, patches: 
   return changes;
 }
 
-/** Returns the name under which a field is stored. */
-export type NameOf = (field: string) => string;
+/** Returns the names under which data may have a field. */
+export type NamesOf = (field: string) => readonly string[];
 
 /** Returns the same row if the patch does not change it. */
-export function patchedRow(row: Row, { fields, where = [] }: RowPatch, shape: Shape | undefined, nameOf: NameOf): Row {
-  const isMatch = where.every(([field, value]) => equalPlain(getOwn(row, nameOf(field)), value));
-  return isMatch ? withFields(row, fields!, shape, nameOf) : row;
+export function patchedRow(
+  row: Row,
+  { fields, where = [] }: RowPatch,
+  shape: Shape | undefined,
+  namesOf: NamesOf,
+): Row {
+  const isMatch = where.every(([field, value]) => namesOf(field).some((name) => equalPlain(getOwn(row, name), value)));
+  return isMatch ? withFields(row, fields!, shape, namesOf) : row;
 }
 
 /**
@@ -85,11 +90,11 @@ export function withFields(
   data: Row,
   fields: Iterable<FieldValue>,
   shape: Shape | undefined,
-  nameOf: NameOf = (field) => field,
+  namesOf: NamesOf = (field) => [field],
 ): Row {
   let copy: Record<string, unknown> | undefined;
-  for (const [field, value] of fields) {
-    const name = nameOf(field);
+  const stored = [...fields].flatMap(([field, value]) => namesOf(field).map((name) => ({ field, name, value })));
+  for (const { field, name, value } of stored) {
     if (!Object.hasOwn(data, name) || equalPlain(data[name], value)) continue;
     const fallback = shape?.kind === 'record' ? shape.fields.find((one) => one.name === field)?.fallback : undefined;
     if (fallback !== undefined && equalPlain(data[name], fallback)) continue;

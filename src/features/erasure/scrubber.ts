@@ -1,6 +1,6 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
+import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../../log/batch.js';
 import { SESSION_TABLES } from '../../protocol/session-table-names.js';
 import type { ProjectionDefinition } from '../projections/definition/projection.js';
@@ -10,30 +10,13 @@ import type { ReplacementCheck } from './check-replacements.js';
 import { DataScrubber, type Origin } from './data-scrubber.js';
 import { allRules } from './declared-fields.js';
 import type { ErasureParts } from './erasure-parts.js';
-import { keyId, type CommittedPlan, type ErasurePlan } from './erasure-plan.js';
+import { keyId, type CommittedPlan, type ErasurePlan, type RowPatch } from './erasure-plan.js';
 import { EVENT_COPIES, scrubbedCopy } from './event-copies.js';
 import { Findings } from './findings.js';
 import { fixedTextsOf } from './fixed-texts.js';
-import { patchedRow, RowPatches } from './row-patches.js';
-
-/** How stored data correspond to the definitions. */
-export interface StoredNames {
-  /** The present name of a stored table; undefined if it is not defined. */
-  readonly tableOf: (stored: string) => string | undefined;
-  /** The stored name of a field. */
-  readonly fieldIn: (stored: string, field: string) => string;
-  /** True if rows of a projection have fields that its folds no longer write, so that they can only be searched. */
-  readonly isOutdated: (stored: string) => boolean;
-  /** The version of a stored event type; undefined for the present one. */
-  readonly versionOf: (type: string) => number | undefined;
-}
-
-const SAME_NAMES: StoredNames = {
-  tableOf: (stored) => stored,
-  fieldIn: (_, field) => field,
-  isOutdated: () => false,
-  versionOf: () => undefined,
-};
+import { patchedRow, RowPatches, withFields } from './row-patches.js';
+import { changeInline, isInlineName } from './inline-values.js';
+import { SAME_NAMES, type StoredNames, type StoredTable } from './stored-names.js';
 
 /** Changes batches and rows as if the erased values had never been there. */
 export class Scrubber {
@@ -140,55 +123,82 @@ export class Scrubber {
    * @param offset that of a state with this version of the row
    */
   row(stored: string, key: unknown, row: Row, offset: number, names = SAME_NAMES): Row | undefined {
-    const table = names.tableOf(stored);
+    const table = names.table(stored);
     if (table === undefined) {
-      if (this.#data.everywhere.isIn(row)) this.findings.addRemaining(stored, key);
+      if (this.#data.everywhere.isIn(withUnknownFields(row))) this.findings.addRemaining(stored, key);
       return row;
     }
-    const shape = this.#tables.get(table)?.definition.shape;
     let scrubbed: Row | undefined = row;
-    for (const patch of offset < this.last ? this.patches.at(table, key, offset) : [])
-      scrubbed =
-        scrubbed && patch.fields && patchedRow(scrubbed, patch, shape, (field) => names.fieldIn(stored, field));
-    const isSearched =
-      offset < (this.searched.get(table) ?? 0) || (this.#folded.has(table) && names.isOutdated(stored));
-    scrubbed &&= this.#withoutTexts({ table, key, row: scrubbed }, offset, isSearched);
-    if (scrubbed === undefined || scrubbed === row) return scrubbed;
-    this.#data.check?.row(table, row, scrubbed);
-    keepUnknownFields(row, scrubbed);
+    for (const patch of offset < this.last ? this.patches.at(table.name, key, offset) : [])
+      scrubbed = scrubbed && patch.fields && this.#patched(scrubbed, patch, table);
+    scrubbed &&= this.#withoutTexts({ table, key, row: scrubbed }, offset, names);
+    if (scrubbed !== undefined && scrubbed !== row) this.#data.check?.row(table.name, row, scrubbed);
     return scrubbed;
   }
 
   /** A row of one of the `EVENT_COPIES`, whose key may change. */
-  copy(table: string, row: Row): Row {
-    const offset = row['offset'] as number;
-    return scrubbedCopy(table, row, this.#data, { offset, isOwn: this.#ownBatches.has(offset) });
+  copy(table: string, row: Row, names = SAME_NAMES): Row {
+    const { offset, at, meta } = row as Pick<AnyBatch, 'offset' | 'at' | 'meta'>;
+    return scrubbedCopy(table, row, this.#data, { offset, at, meta, isOwn: this.#ownBatches.has(offset) }, names);
   }
 
-  #withoutTexts({ table, key, row }: { table: string; key: unknown; row: Row }, offset: number, isSearched: boolean) {
+  /** In the erased row, old texts also go from the fields that are not defined: no caller could name those. */
+  #patched(row: Row, patch: RowPatch, { name, namesOf, removed, fixed }: StoredTable): Row {
     const { everywhere } = this.#data;
-    const state = this.#tables.get(table);
-    if (EVENT_COPIES.has(table)) {
-      const copy = this.copy(table, row);
+    const isErasedRow = patch === this.patches.all[0];
+    const replaced = patch.where === undefined ? patch.fields!.flatMap(([field]) => namesOf(field)) : [];
+    const object = (inlined: Row): Row => {
+      const patched = patchedRow(inlined, patch, this.#tables.get(name)?.definition.shape, namesOf);
+      const isUndefined = (field: string): boolean => isInlineName(field) || removed.includes(field);
+      const others = isErasedRow
+        ? Object.keys(patched).filter((one) => isUndefined(one) && !replaced.includes(one))
+        : [];
+      return withFields(
+        patched,
+        others.map((one) => [one, everywhere.replace(patched[one], fixed)]),
+        undefined,
+      );
+    };
+    const nested = (value: unknown, field: string): unknown => {
+      if (replaced.includes(field)) return undefined;
+      return isErasedRow ? everywhere.replace(value) : value;
+    };
+    return changeInline(row, { object, nested });
+  }
+
+  #withoutTexts(
+    { table, key, row }: { table: StoredTable; key: unknown; row: Row },
+    offset: number,
+    names: StoredNames,
+  ) {
+    const { everywhere } = this.#data;
+    const { name } = table;
+    const state = this.#tables.get(name);
+    if (EVENT_COPIES.has(name)) {
+      const copy = this.copy(name, row, names);
       return copy === row || equalPlain(state?.keyOf(copy), state?.keyOf(row)) ? copy : undefined;
     }
     const fixed = state && fixedTextsOf(state.definition.shape);
-    if (!everywhere.isIn(row, fixed)) return row;
-    if (isSearched) return everywhere.isIn(key, fixed) ? undefined : everywhere.replace(row, fixed);
+    if (!everywhere.isIn(withUnknownFields(row), fixed)) return row;
+    if (offset < (this.searched.get(name) ?? 0) || (this.#folded.has(name) && table.isOutdated)) {
+      if (everywhere.isIn(key, fixed)) return undefined;
+      const replace = <A>(value: A): A => everywhere.replace(value, fixed);
+      return changeInline(row, { object: replace, nested: replace });
+    }
     // An older version of the folds may have copied the text from a table that they no longer read.
-    if (this.#folded.has(table)) this.findings.touchTable(table, offset);
-    else this.findings.addRemaining(table, key);
+    if (this.#folded.has(name)) this.findings.touchTable(name, offset);
+    else this.findings.addRemaining(name, key);
     return row;
   }
 
-  #originOf({ offset, changes, meta }: AnyBatch, names: StoredNames): Origin {
+  #originOf({ offset, at, changes, meta }: AnyBatch, names: StoredNames): Origin {
     const [{ table, key }] = this.#plan.patches;
-    const inTable = changes.filter((change) => names.tableOf(change.table) === table);
+    const inTable = changes.filter((change) => names.table(change.table)?.name === table);
     // A batch that changed others, too, may have their texts.
     const isOwn = inTable.length === 1 && keyId(table, inTable[0]!.key) === keyId(table, key);
     if (isOwn && (this.#data.hasDoubtfulText(meta) || changes.some((change) => this.#isDoubtfulCopy(change))))
       this.#ownBatches.add(offset);
-    return { offset, isOwn: isOwn || this.#ownBatches.has(offset) };
+    return { offset, at, meta, isOwn: isOwn || this.#ownBatches.has(offset) };
   }
 
   #isDoubtfulCopy({ table, after }: AnyChange): boolean {
@@ -200,7 +210,7 @@ export class Scrubber {
     const before = change.before && this.row(table, key, change.before, offset - 1, names);
     const after = change.after && this.row(table, key, change.after, offset, names);
     if (before === change.before && after === change.after) return change;
-    const present = names.tableOf(table)!;
+    const present = names.table(table)!.name;
     this.findings.touchTable(present, offset);
     if (!this.#folded.has(present) || this.searched.get(present) === Infinity) this.findings.changed.add(offset);
     if (before === undefined && after === undefined) return undefined;
@@ -208,8 +218,9 @@ export class Scrubber {
   }
 
   #event(event: AnyEvent, origin: Origin, names: StoredNames): AnyEvent {
-    const scrubbed = this.#data.event(event, origin, names.versionOf(event.type));
-    if (scrubbed !== event) this.findings.touchEvent(event.type, origin.offset);
+    const stored = names.event(event.type);
+    const scrubbed = this.#data.event(event, origin, stored);
+    if (scrubbed !== event) this.findings.touchEvent(stored.name ?? event.type, origin.offset);
     return scrubbed;
   }
 

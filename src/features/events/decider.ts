@@ -4,6 +4,7 @@ import type { DomainEvent, Events } from '../../codecs/definitions/event-types.j
 import type { StreamExpectation } from '../../txn/expectation.js';
 import type { Emitter } from '../../txn/transaction-types.js';
 import { checkStreamPosition } from './stream-expectation.js';
+import { TransactionStream } from './stream-state/transaction-stream.js';
 
 /** A domain event that has not been emitted yet: its type and data. */
 export type FactOf<E extends Events> = {
@@ -90,7 +91,7 @@ export function decider<S, C, F extends AnyFact>(definition: Decider<S, C, F>): 
  * @param options `expect`: what the stream must be like; `from`: a saved state; see {@link DecideOptions}
  * @returns the emitted events, and the state and position of the stream after them
  * @throws what `decide` and `emit` throw; `Conflict`; `OffsetCompacted` if the stream's first events have been removed
- *   and `from` is not given
+ *   and `from` is not given; `SchemaIncompatible` if it has events of a type that a newer release has added
  *
  * @example
  * ```ts
@@ -131,6 +132,7 @@ export function decideOn<E extends Events, S, C, F extends FactOf<E>>(
   const after = (event: unknown): S => by.evolve(state, event as F);
   const position = from?.position;
   for (const event of found.read(position === undefined ? {} : { from: position + 1 })) state = after(event);
+  TransactionStream.checkSkipped(found, (position ?? 0) + 1);
   const decided = by.decide(command, state);
   const facts = (Array.isArray(decided) ? decided : [decided]) as readonly FactOf<E>[];
   const events: DomainEvent<E>[] = [];

@@ -1,4 +1,4 @@
-import type { FieldNotes, Input } from '../../codecs/definitions/table-types.js';
+import type { FieldNotes, Input, NestedNotes } from '../../codecs/definitions/table-types.js';
 import type { EventSchema } from '../../codecs/evolution/current-schema.js';
 import { invalidDefinition as invalid, MemoirError, refuseUnknownOptions, show } from '../../platform/errors.js';
 import { isCodec, isObject, type Codec, type TypeOf } from '../../codecs/values/codec.js';
@@ -11,7 +11,7 @@ import { dataFields } from '../../codecs/definitions/row-fields.js';
 import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import { readSchema, type ReadSchema } from '../../codecs/standard-schema/read-schema.js';
 import type { Schema, StandardInput, Takes } from '../../codecs/standard-schema/standard-types.js';
-import { checkMigrationSteps } from '../../codecs/evolution/migration-steps.js';
+import { checkMigrationSteps, type EventOrigin } from '../../codecs/evolution/migration-steps.js';
 
 /** The result of `event`: the codec of an event's data, with its options. */
 export interface EventCodec<D, W = unknown> extends Codec, Takes<W> {
@@ -22,13 +22,15 @@ export interface EventCodec<D, W = unknown> extends Codec, Takes<W> {
 export interface EventOptions<D> {
   /** Former names of the type. */
   readonly aliases?: readonly string[];
-  /** By field: its former names, and its default for data written without it. */
-  readonly fields?: NoInfer<{ readonly [F in keyof D & string]?: FieldNotes<Input<D[F]>> }>;
+  /** By field, or by a path such as `address.zip`: its former names, and its default for data written without it. */
+  readonly fields?: NoInfer<
+    { readonly [F in keyof D & string]?: FieldNotes<Input<D[F]>> } & NestedNotes<keyof D & string>
+  >;
   /**
    * Migration steps, by the version that each produces: `{ 2: (data) => … }`. The type's version is that of its last
-   * step, or 1 without steps. Steps must be pure functions.
+   * step, or 1 without steps. A step also gets the time and `meta` of the event's batch. Steps must be pure functions.
    */
-  readonly migrate?: { readonly [version: number]: (data: never) => unknown };
+  readonly migrate?: { readonly [version: number]: (data: never, batch: EventOrigin) => unknown };
   /**
    * Which fields are personal, and whose they are; a list if they belong to several persons, and an empty one if there
    * are none. `erase` then replaces exactly these. Default: it searches the data for old texts.

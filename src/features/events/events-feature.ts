@@ -6,6 +6,7 @@ import { checkStreamExpectation } from './stream-expectation.js';
 import { StreamState, type StreamStateSettings } from './stream-state/stream-state.js';
 import { rowsOf } from './stream-state/stream-tables.js';
 import { EmittingTransaction, TransactionEvents, type EventContext } from './transaction-events.js';
+import { skippedCheck, type CheckSkipped } from './skipped-check.js';
 
 export type EventSettings = Pick<StreamStateSettings, 'events' | 'streamPrefixes'>;
 
@@ -14,6 +15,7 @@ interface EventStreams {
   readonly openStream: OpenStream;
   readonly pendingEvents: PendingEvents;
   readonly streamState: StreamState;
+  readonly checkSkipped: CheckSkipped;
 }
 
 type Needed = EncodingParts & { readonly settings: StreamStateSettings; readonly erasures: Erasures };
@@ -26,12 +28,20 @@ export function addEvents(parts: Needed): EventStreams {
   const pendingEvents = new PendingEvents(parts.committer.pending);
   const openStream = streamOpener(parts.retained, parts.committer, pendingEvents, parts.erasures);
   const streamState = new StreamState(settings, pending);
+  const checkSkipped = skippedCheck(settings);
   const rows = rowsOf(engine);
-  const context: EventContext = { definitions: settings.events, metadata: pending, openStream, streamState, rows };
+  const context: EventContext = {
+    definitions: settings.events,
+    metadata: pending,
+    openStream,
+    streamState,
+    rows,
+    checkSkipped,
+  };
   classes.extendTransaction(EmittingTransaction);
   hooks.checkExpectation = (expected) => checkStreamExpectation(expected, context);
   hooks.openEvents = (tx) => new TransactionEvents(tx, context);
   if (streamState.hasTables) hooks.add('storeEvents', (tx, changes) => streamState.record(tx, changes));
   hooks.add('stamp', (tx) => streamState.recordPrefixes(tx));
-  return { openStream, pendingEvents, streamState };
+  return { openStream, pendingEvents, streamState, checkSkipped };
 }

@@ -4,9 +4,10 @@ import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import type { AnyEvent } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { refusal, type EventDefinitions } from './emitted-events.js';
+import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
 
 /** An event as a row has it. */
-interface StoredEvent extends Pick<AnyEvent, 'stream' | 'position'> {
+interface StoredEvent extends Pick<AnyEvent, 'stream' | 'position'>, EventOrigin {
   readonly type: string;
   readonly data: Readonly<Record<string, unknown>>;
   readonly version: number;
@@ -39,12 +40,11 @@ function definitionOf(events: EventDefinitions, type: string): readonly [string,
 }
 
 /** As logs are read: migration steps convert older versions, and the options of fields what has the present one. */
-export function presentData(
-  { shape, migrations }: EventDefinition,
-  { data, version }: Pick<StoredEvent, 'data' | 'version'>,
-): unknown {
+function presentData({ shape, migrations }: EventDefinition, { data, version, at, meta }: StoredEvent): unknown {
   if (version <= migrations.length)
-    return migrations.slice(version - 1).reduce<unknown>((older, step) => step(older as typeof data), cloneData(data));
+    return migrations
+      .slice(version - 1)
+      .reduce<unknown>((older, step) => step(older as typeof data, { at, meta: cloneData(meta) }), cloneData(data));
   if (shape.kind !== 'record') return data;
   const current: Record<string, unknown> = {};
   for (const { name, aliases = [], fallback } of shape.fields) {

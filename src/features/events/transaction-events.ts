@@ -11,6 +11,7 @@ import {
 import type { StreamReader } from './stream-state/stream-reader.js';
 import type { ReadRow } from './stream-state/stream-tables.js';
 import { TransactionStream } from './stream-state/transaction-stream.js';
+import type { CheckSkipped } from './skipped-check.js';
 
 /** What a transaction needs to emit events and to read their streams. */
 export interface EventContext {
@@ -18,6 +19,7 @@ export interface EventContext {
   readonly metadata: { readonly streams: StreamHeads };
   readonly openStream: OpenStream;
   readonly streamState: StreamReader;
+  readonly checkSkipped: CheckSkipped;
   /** Reads the rows of streams that are state. */
   readonly rows: ReadRow;
 }
@@ -42,6 +44,10 @@ export class TransactionEvents implements BatchEvents {
 
   get isEmpty(): boolean {
     return this.list.length === 0 && this.truncations === undefined;
+  }
+
+  get checkSkipped(): CheckSkipped {
+    return this.#context.checkSkipped;
   }
 
   /** @throws `TransactionEnded` */

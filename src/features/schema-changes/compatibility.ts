@@ -3,7 +3,8 @@ import { eventDefinitionsOf } from '../events/event.js';
 import type { Events } from '../../codecs/definitions/event-types.js';
 import { currentSchema, type Migrate, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
-import { schemaIncompatibilities } from '../../codecs/evolution/schema-readers.js';
+import { schemaIncompatibilities } from '../../codecs/evolution/incompatibilities.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { readSchema, schemaText } from '../../codecs/schema/store-schema.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 
@@ -64,9 +65,9 @@ export function checkCompatibility<const S extends Tables>(
   newer: SchemaSource<S>,
 ): readonly string[] {
   const today = todayOf(newer);
-  if (typeof older !== 'string') return schemaIncompatibilities(todayOf(older), today);
+  const text = typeof older === 'string' ? older : schemaText(todayOf(older));
   try {
-    return schemaIncompatibilities(readSchema(older), today);
+    return schemaIncompatibilities(SchemaMapping.of(readSchema(text), today));
   } catch (error) {
     throw toMemoirError(error, 'the older schema');
   }

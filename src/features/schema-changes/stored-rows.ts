@@ -2,44 +2,61 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import { definitionOf } from '../../codecs/definitions/table.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { migratingReaders } from '../../codecs/evolution/schema-readers.js';
-import { ByteReader } from '../../codecs/bytes/byte-reader.js';
-import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
-import { json } from '../../codecs/json/json-codec.js';
-import { tableNamespace } from '../../codecs/schema/store-schema.js';
+import { checkReadable } from '../../codecs/evolution/incompatibilities.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { tableConverter } from '../../codecs/evolution/schema-readers.js';
+import { rootIdentityOf } from '../../codecs/history/placed-definition.js';
+import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { ignoreRejection, isThenable } from '../../platform/promises.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
+import { emptyHistory } from '../../codecs/history/schema-history.js';
 
-/**
- * The rows that the store kept for a table that it did not know, converted to its definition.
- *
- * @throws `SchemaIncompatible`
- */
-export function storedRows({ metadata }: EncodingParts, name: string, table: Table): readonly Row[] {
+/** What a store has kept of a table that it did not know. */
+export interface StoredRows {
+  /** The name under which it has kept them; undefined if it has not. */
+  readonly keptAs: string | undefined;
+  /** Converted to the definition. */
+  readonly rows: readonly Row[];
+}
+
+/** @throws `SchemaIncompatible` */
+export function storedRows({ metadata, settings, engine }: EncodingParts, name: string, table: Table): StoredRows {
   const { unknown } = metadata.capture();
-  const rows = unknown.rowsOf(name);
-  if (rows === undefined) return [];
-  const schema = unknown.schemas().find((one) => one.name === name)!;
-  const today = currentSchema({ definitions: new Map([[name, definitionOf(name, table)]]) });
-  const { tables } = migratingReaders(json, { tables: [schema], events: undefined }, today, 'the stored table');
-  const { write } = json.coder(schema.row, tableNamespace(name));
-  return rows.map((row) => {
-    const to = new ByteWriter();
-    write(row, to);
-    return tables[0]!.read(new ByteReader(to.since(0))) as Row;
-  });
+  if (unknown.isEmpty || engine.tables.has(name)) return { keptAs: undefined, rows: [] };
+  const definitions = new Map([...definitionsOf(engine), [name, definitionOf(name, table)]]);
+  const today = currentSchema({ ...settings, definitions });
+  const record = settings.releases?.of(today);
+  const keptAs = unknown.nameWithId(record === undefined ? [name] : rootIdentityOf(name, 'tables', record)!.ids);
+  if (keptAs === undefined) return { keptAs, rows: [] };
+  const { schema, ids } = unknown.schemaOf(keptAs);
+  // The history of the store applies; only the ids are the table's own.
+  const own = { history: emptyHistory(), ids: { [`tables.${keptAs}`]: ids } };
+  const mapping = SchemaMapping.of({ tables: [schema], events: undefined, record: record && own }, today);
+  checkReadable(mapping, 'the stored table');
+  const convert = tableConverter(mapping, schema, mapping.tableOf(keptAs)!) ?? ((row: Row): Row => row);
+  return { keptAs, rows: unknown.rowsOf(keptAs)!.map(convert) };
 }
 
 /** Inserts them into the table, which now has a definition, as a batch of its own. */
-export function insertStoredRows(parts: EncodingParts, writer: StoreWriter, name: string, rows: readonly Row[]): void {
-  for (const metadata of parts.allMetadata) metadata.forgetUnknown(name);
+export function insertStoredRows(
+  parts: EncodingParts,
+  writer: StoreWriter,
+  name: string,
+  { keptAs, rows }: StoredRows,
+): void {
+  if (keptAs !== undefined) for (const metadata of parts.allMetadata) metadata.forgetUnknown(keptAs);
   if (rows.length === 0) return;
   const appended = writer.commit(() =>
     parts.transactions.append((tx) => {
       tx.constraintChecks = 'none';
-      for (const row of rows) tx.writer(name).insert(row);
+      const table = tx.engine.tables.get(name)!;
+      for (const row of rows) {
+        tx.writer(name).insert(row);
+        keepUnknownFields(row, table.rowByKey(table.keyOf(row))!);
+      }
       return tx.engine.changes(changeOf);
     }, {}),
   );

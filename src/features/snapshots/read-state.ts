@@ -12,8 +12,20 @@ import { Engine } from '../../projections/tables/engine.js';
 import { logReadOptions, readBatches } from '../encoding/stored-batches.js';
 import { loadNewestSnapshot } from './newest-snapshot.js';
 import type { LoadedState } from './snapshot-loader.js';
+import type { Releases } from '../../codecs/history/releases.js';
+import { loadHistory } from '../encoding/log-history.js';
 
-export type ReplacementState = Pick<LoadedState, 'engine' | 'head' | 'at'> & MetadataStart;
+export interface ReplacementState extends Pick<LoadedState, 'engine' | 'at'>, MetadataStart {
+  /** The history of its schema, if that is replaced, too. */
+  readonly releases?: Releases | undefined;
+}
+
+/** Reads the state of a log that is no longer the one that a store has read, with the history of its schema. */
+export async function readReplacement(parts: EncodingParts, source: ReadableLog): Promise<ReplacementState> {
+  const releases = parts.settings.releases?.fork();
+  await loadHistory(releases, source);
+  return { ...(await readState({ ...parts, settings: { ...parts.settings, releases } }, source)), releases };
+}
 
 /** Loads the newest snapshot and the batches after it into a new engine. */
 export async function readState(
@@ -67,9 +79,8 @@ export async function readHistory(
   const state = await readState(parts, upToHead);
   const { settings, engine } = parts;
   const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-  const ignored = { changeUnknown: () => undefined, advanceStream: () => undefined };
   const history: AnyBatch[] = [];
-  const options = logReadOptions(settings, upToHead, today, ignored);
+  const options = logReadOptions(settings, upToHead, today);
   for await (const batch of readBatches(options, Math.max(floor, source.floor))) history.push(batch);
   return { state, history };
 }

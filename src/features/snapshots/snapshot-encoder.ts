@@ -10,6 +10,7 @@ import { writeSequences } from '../../log/format/batch-coder.js';
 import { dependencyNotes, hashedSequences } from '../../log/format/dependency-sequences.js';
 import { SETTING_PREFIX, type SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import type { UnknownTables } from '../encoding/unknown-tables.js';
+import { needsHistory } from '../../codecs/evolution/unknown-fields.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -44,7 +45,7 @@ const STEP_BYTES = 1 << 12;
 
 /** Encodes a snapshot. Yields its header and blocks, and undefined between them, so that the caller can pause. */
 export function* encodeSnapshot(current: SnapshotLayout, state: SnapshotState): Generator<Uint8Array | undefined> {
-  const layout = current.inFormat(oldestFormatFor(state));
+  const layout = current.inFormat(needsHistory(current.schema) ? 6 : oldestFormatFor(state));
   const { lineage, offset } = state.view;
   const head = containerHead(layout.avro, {
     ...layout.notes({ lineage, offset }),

@@ -2,8 +2,8 @@ import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import { tableLabel, StateHash } from '../../codecs/values/state-hash.js';
-import type { TableReader } from '../../codecs/evolution/schema-readers.js';
-import { schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
+import { isCurrentSchema, type TableReader } from '../../codecs/evolution/schema-readers.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
 import { duplicateKeyError } from '../../log/format/primary-key-migration.js';
@@ -41,6 +41,8 @@ export interface LoadPlan extends LoadOptions {
   readonly scheduler: Scheduler;
   /** True for a snapshot of the store's own log: no one else can change its bytes, and their checksum is enough. */
   readonly isOwn?: boolean;
+  /** Called with the schema of a snapshot that is verified, before any of its rows is read. */
+  readonly beforeRows?: (schema: StoreSchema) => void;
 }
 
 export interface EncodedState {
@@ -52,6 +54,8 @@ export interface EncodedState {
 /** The state of a snapshot, loaded into an engine of its own. */
 export class LoadedState implements VerifyingSink, SnapshotMetadata {
   readonly engine: Engine;
+  /** The history along which its rows were converted. */
+  readonly releases: CurrentSchema['releases'];
   /** The offset of the last batch in this state. */
   head = 0;
   readonly #development: boolean;
@@ -75,7 +79,8 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
   /** The hash of the rows, if wanted. Set when all rows are loaded. */
   rows: StateHash | undefined;
 
-  private constructor(engine: Engine, { development, stateHash }: LoadOptions, isVerified = false) {
+  private constructor(engine: Engine, { today, development, stateHash }: LoadOptions, isVerified = false) {
+    this.releases = today.releases;
     this.engine = engine;
     this.#development = development;
     this.#wantsHash = stateHash;
@@ -108,8 +113,11 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
   ): Promise<{ readonly image: VerifiedSnapshotFile; readonly loaded: LoadedState }> {
     const { today, sliceMs, scheduler, stateHash, isOwn = false } = plan;
     const loaded = new LoadedState(engine, plan, true);
-    const isCurrent = (schema: StoreSchema): boolean => schemaText(schema) === schemaText(today);
-    const sinkFor = (schema: StoreSchema): LoadedState | undefined => (isCurrent(schema) ? loaded : undefined);
+    const isCurrent = (schema: StoreSchema): boolean => isCurrentSchema(schema, today);
+    const sinkFor = (schema: StoreSchema): LoadedState | undefined => {
+      plan.beforeRows?.(schema);
+      return isCurrent(schema) ? loaded : undefined;
+    };
     const image = await verifySnapshot(bytes, reading, scheduler, {
       sinkFor,
       ownsBytes: isOwn,
@@ -161,7 +169,8 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
     // Rows arrive in the order of their keys, unless a migration has changed the keys.
     const isNext = table === this.#table && compareKeys(this.#greatestKey, key) < 0;
     if (!isNext && table.slotOf(key) >= 0) {
-      if (isMigrated) throw duplicateKeyError(name, table.definition.bare ? key[0] : key);
+      const { bare, aliases, isMigrated: hasSteps = false } = table.definition;
+      if (isMigrated) throw duplicateKeyError(name, bare ? key[0] : key, undefined, hasSteps ? [] : aliases);
       throw new MemoirError('Damaged', `${name} has two rows with the same key`, { table: name, key });
     }
     // If keys have changed, only a key greater than all earlier ones is certainly new.
@@ -177,7 +186,7 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
   #unknownRow(row: Row, { unknown, keyOf }: TableReader): void {
     if (unknown === undefined) return;
     this.unknown.put(unknown, keyOf(row), row);
-    this.#hash?.add(tableLabel(unknown.name), row);
+    this.#hash?.add(tableLabel(unknown.general.schema.name), row);
   }
 
   verified(rows: StateHash): void {

@@ -1,5 +1,5 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { UnknownFieldShapes } from '../../codecs/evolution/unknown-field-shapes.js';
+import { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import { PinnedView, ViewFacade } from '../../projections/queries/view.js';
@@ -58,8 +58,8 @@ function oldSettings(settings: Settings, { from, migrate }: UpgradeDefinition): 
     events: new Map(),
     stateHash: false,
     filterRows: Infinity,
-    unknownFields: new UnknownFieldShapes(),
-    drop: { has: () => true },
+    unknownFields: new TablesWithUnknownFields(),
+    releases: settings.releases?.forReader(currentSchema({ definitions: from, migrate })),
   };
 }
 

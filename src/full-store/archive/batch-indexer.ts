@@ -33,7 +33,7 @@ function collectChanged(decoders: EntryDecoders, entry: Entry, add: (key: number
   const written = new Set(decoders.decodeAsWritten(entry).changes.map(({ table, key }) => rowKey(table, tupleOf(key))));
   try {
     for (const { table, key } of decoders.decode(entry).changes) {
-      const migrated = rowKey(tables.get(table)!.name, tupleOf(key));
+      const migrated = rowKey(tables.get(table)!.names[0]!, tupleOf(key));
       if (!written.has(migrated)) add(migrated);
     }
   } catch (error) {

@@ -1,20 +1,18 @@
 import { currentSchema, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
-import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
+import { isCurrentSchema, unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
-import { json } from '../../codecs/json/json-codec.js';
-import { readSchema, schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { BatchToUndo } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Entry, WrittenSchema } from '../../log/byte-log.js';
 import { BatchDecoder } from '../../log/format/batch-coder.js';
-import { MemoirError } from '../../platform/errors.js';
+import { codecOf, schemaInNotes } from '../../log/format/schema-notes.js';
 import { platform } from '../../platform/platform.js';
 import { entryDecoder } from '../../features/encoding/stored-batches.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import type { FullParts } from '../full-parts.js';
 import { storedTables, type StoredTable } from './index-keys.js';
-
-const IGNORED = { changeUnknown: () => undefined, advanceStream: () => undefined };
 
 /** The schema of entries, compared with the current one. */
 export interface EntrySchema {
@@ -37,12 +35,12 @@ export class EntryDecoders {
   constructor({ settings, engine }: Pick<FullParts, 'settings' | 'engine'>) {
     this.#settings = settings;
     this.today = { ...currentSchema({ ...settings, definitions: definitionsOf(engine) }), unknownFields: undefined };
-    this.decode = entryDecoder({ ...settings, today: this.today, scheduler: platform, unknown: IGNORED });
+    this.decode = entryDecoder({ ...settings, today: this.today, scheduler: platform });
   }
 
   decodeToUndo(entry: Entry): BatchToUndo {
     let isPartial = false;
-    const unknown = { ...IGNORED, changeUnknown: () => void (isPartial = true) };
+    const unknown = { changeUnknown: () => void (isPartial = true) };
     const today = { ...this.today, unknownFields: this.#settings.unknownFields };
     const batch = entryDecoder({ ...this.#settings, today, scheduler: platform, unknown })(entry);
     return { batch, isPartial };
@@ -60,17 +58,15 @@ export class EntryDecoders {
   schemaOf({ fingerprint, notes }: WrittenSchema): EntrySchema {
     let schema = this.#schemas.get(fingerprint);
     if (schema !== undefined) return schema;
-    const written = readSchema(notes['memoir.schema'] ?? '');
-    const isCurrent = schemaText(written) === schemaText(this.today);
-    this.#schemas.set(fingerprint, (schema = { written, tables: storedTables(written, this.today), isCurrent }));
+    const written = schemaInNotes(notes);
+    const isCurrent = isCurrentSchema(written, this.today);
+    const tables = storedTables(SchemaMapping.of(written, this.today));
+    this.#schemas.set(fingerprint, (schema = { written, tables, isCurrent }));
     return schema;
   }
 
   #addUnconverted(schema: WrittenSchema): BatchDecoder {
-    const name = schema.notes['memoir.codec'];
-    const codec = [this.#settings.codec, json].find((one) => one.name === name);
-    if (codec === undefined)
-      throw new MemoirError('FormatUnknown', `batches were written with the codec ${name}: pass it as { codec }`);
+    const codec = codecOf(schema.notes, this.#settings.codec);
     const decoder = new BatchDecoder(unconvertedReaders(codec, this.schemaOf(schema).written));
     this.#unconverted.set(schema.fingerprint, decoder);
     return decoder;

@@ -1,6 +1,5 @@
-import { findSuccessor, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { Key } from '../../codecs/keys/key.js';
-import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { tupleOf, type AnyBatch } from '../../log/batch.js';
 
 // The keys under which the indexes of a log list its batches; docs/format.md describes them.
@@ -51,19 +50,21 @@ export function collectKeys({ changes, events }: AnyBatch, add: (key: number) =>
 
 /** How a table of the current schema is stored in entries of another one. */
 export interface StoredTable {
-  readonly name: string;
+  readonly names: readonly string[];
   /** The migration steps that its rows go through. They can change keys. */
   readonly steps: readonly unknown[];
 }
 
-/** By their current names. */
-export function storedTables(written: StoreSchema, today: CurrentSchema): ReadonlyMap<string, StoredTable> {
-  return new Map(
-    written.tables.flatMap((table): [string, StoredTable][] => {
-      const now = findSuccessor(table, today.tables, written.tables);
-      return now === undefined ? [] : [[now.name, { name: table.name, steps: now.upcasts.slice(table.version - 1) }]];
-    }),
-  );
+/** By their current names. Several stored tables can have been merged into one. */
+export function storedTables(mapping: SchemaMapping): ReadonlyMap<string, StoredTable> {
+  const tables = new Map<string, StoredTable>();
+  for (const { name, version } of mapping.written.tables) {
+    const now = mapping.tableOf(name);
+    if (now === undefined) continue;
+    const { names = [], steps = [] } = tables.get(now.name) ?? {};
+    tables.set(now.name, { names: [...names, name], steps: [...steps, ...now.upcasts.slice(version - 1)] });
+  }
+  return tables;
 }
 
 /** Differs for other migration steps, also if only their code has changed; undefined if there are none. */

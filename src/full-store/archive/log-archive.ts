@@ -47,7 +47,7 @@ export class LogArchive implements Archive, StoredBatches {
   readonly #loadedFrom: number;
   readonly #scanned = new ScannedStreams();
   readonly #damagedSnapshots = new Set<number>();
-  #decoders: { readonly tables: number; readonly decoders: EntryDecoders } | undefined;
+  #decoders: { readonly version: number; readonly decoders: EntryDecoders } | undefined;
 
   /** Makes the store read old batches from a log. */
   constructor(parts: FullParts, log: ArchivedLog) {
@@ -102,8 +102,9 @@ export class LogArchive implements Archive, StoredBatches {
 
   /** For the tables that the store has now. */
   get decoders(): EntryDecoders {
-    const tables = this.#parts.engine.tables.size;
-    if (this.#decoders?.tables !== tables) this.#decoders = { tables, decoders: new EntryDecoders(this.#parts) };
+    // Both only grow.
+    const version = this.#parts.engine.tables.size + (this.#parts.settings.releases?.version ?? 0);
+    if (this.#decoders?.version !== version) this.#decoders = { version, decoders: new EntryDecoders(this.#parts) };
     return this.#decoders.decoders;
   }
 
@@ -185,7 +186,7 @@ export class LogArchive implements Archive, StoredBatches {
     const keysIn = (schema: WrittenSchema) => {
       const stored = this.decoders.schemaOf(schema).tables.get(table);
       const isMigrated = stored !== undefined && stored.steps.length > 0;
-      const keys = stored === undefined ? [] : [rowKey(stored.name, key), ...(isMigrated ? [UNMIGRATED_KEY] : [])];
+      const keys = [...(stored?.names.map((name) => rowKey(name, key)) ?? []), ...(isMigrated ? [UNMIGRATED_KEY] : [])];
       return { keys, isMigrated };
     };
     return this.indexed && (yield* this.indexed.find({ ...range, keysIn }, pacer));

@@ -1,5 +1,5 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { UnknownFieldShapes } from '../../codecs/evolution/unknown-field-shapes.js';
+import { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.js';
 import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
 import type { ByteLog, Entry, ReadableLog } from '../../log/byte-log.js';
 import { bisect } from '../../platform/bisect.js';
@@ -93,7 +93,7 @@ async function encodeStateAt(
   const settings = {
     ...parts.settings,
     definitions,
-    unknownFields: new UnknownFieldShapes(),
+    unknownFields: new TablesWithUnknownFields(),
     stateHash: false,
     development: false,
     onError: () => undefined,

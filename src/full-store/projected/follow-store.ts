@@ -191,6 +191,8 @@ function createProjectionParts(
   const { engine, definition } = start.state;
   const settings: FullSettings = {
     ...source.settings,
+    // Its tables are rebuilt, not converted along a history.
+    releases: undefined,
     keep,
     idWindow: 0,
     definitions: definitionsOf(engine),

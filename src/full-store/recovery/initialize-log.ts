@@ -31,6 +31,7 @@ export async function initializeLog(
       { floor, head },
     );
   const { definitions, filterRows, development, codec, lineage } = settings;
+  settings.releases?.start([image.schema]);
   const today = currentSchema(settings);
   const plan = { today, development, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
   const loaded = await LoadedState.loadInSlices(image, new Engine(definitions, filterRows), plan);
@@ -38,6 +39,7 @@ export async function initializeLog(
     const upgraded = upgradedSnapshot(settings, image);
     return durableLog.begin({ lineage, offset: upgraded.offset, snapshot: upgraded.chunks() });
   }
+  settings.releases?.open();
   adoptProjections(loaded, settings, { written: image.schema, today });
   await checkReferencesInSlices(loaded.engine, settings);
   const snapshot = loaded.snapshot(snapshotLayoutFor(codec, today, loaded), lineage, platform);
@@ -48,5 +50,6 @@ export async function initializeLog(
 function upgradedSnapshot(settings: FullSettings, image: VerifiedSnapshotFile): Snapshot {
   const parts = createMemoryParts(settings);
   runUpgradesNow(parts, new MemoryWriter(parts), image);
+  settings.releases?.open();
   return takeSnapshot(parts, 'the snapshot for a new log');
 }

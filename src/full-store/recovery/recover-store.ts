@@ -33,6 +33,7 @@ import { createFullParts, createLog, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import { StoredSchemas } from './stored-schemas.js';
+import { loadHistory } from '../../features/encoding/log-history.js';
 
 /** Recovered batches after which retention is applied. */
 const BATCHES_PER_TRIM = 1024;
@@ -104,6 +105,7 @@ function needsDecoded({ keep, projections }: FullSettings): boolean {
 export async function recoverStore(options: RecoverOptions): Promise<RecoveredStore> {
   const { settings, durableLog, allMetadata, createCommitter, consumers, schedule } = options;
   const [metadata, pending = metadata] = allMetadata;
+  await loadHistory(settings.releases, durableLog);
   const today = currentSchema(settings);
   const schemas = new StoredSchemas(today);
   const gaps = new ProjectionGaps(settings.projections);

@@ -1,4 +1,5 @@
-import { findSuccessor, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { MemoirError } from '../../platform/errors.js';
 
@@ -28,16 +29,18 @@ export class StoredSchemas {
    * @throws `SchemaIncompatible` if the log has tables, but neither a table nor an event type that is known here
    */
   checkOwner(upgrades: readonly { readonly from: ReadonlyMap<string, unknown> }[]): void {
-    const { tables, events = [], drop } = this.#today;
-    const all = this.#all.flatMap((schema) => schema.tables.map(({ name }) => name));
-    const names = new Set(all.filter((name) => drop?.has(name) !== true));
-    const isShared = this.#all.some(
-      (schema) =>
-        schema.tables.some(
-          (table) =>
-            findSuccessor(table, tables, schema.tables) !== undefined ||
-            upgrades.some(({ from }) => from.has(table.name)),
-        ) || schema.events?.some((event, _, types) => findSuccessor(event, events, types) !== undefined),
+    const { tables } = this.#today;
+    const mappings = this.#all.map((schema) => SchemaMapping.of(schema, this.#today));
+    const names = new Set(
+      mappings.flatMap((mapping) =>
+        mapping.written.tables.map(({ name }) => name).filter((name) => !mapping.isDropped('tables', name)),
+      ),
+    );
+    const isShared = mappings.some(
+      (mapping) =>
+        mapping.written.tables.some(
+          ({ name }) => mapping.tableOf(name) !== undefined || upgrades.some(({ from }) => from.has(name)),
+        ) || mapping.written.events?.some(({ name }) => mapping.eventOf(name) !== undefined),
     );
     if (isShared || names.size === 0) return;
     const stored = [...names].sort().join(', ');

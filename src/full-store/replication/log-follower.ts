@@ -12,7 +12,7 @@ import { BatchApplier } from './batch-applier.js';
 import { decodeBatches, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
 import { replaceHistory, replaceState } from '../restore.js';
-import { readHistory, readState } from '../../features/snapshots/read-state.js';
+import { readHistory, readReplacement } from '../../features/snapshots/read-state.js';
 
 type OpenLog = () => Promise<FollowedLog>;
 
@@ -180,7 +180,7 @@ export class LogFollower {
       for (let i = 0; i < LOOKS; i++) await source.look();
       const isErased = source.lineage === this.parts.log.lineage && (source.erasure ?? 0) > erasure;
       const same = isErased ? await readHistory(this.parts, source) : undefined;
-      const state = same?.state ?? (await readState(this.parts, source));
+      const state = same?.state ?? (await readReplacement(this.parts, source));
       this.#source = source;
       if (this.#isOver()) return await source.close();
       this.archive.use(source);

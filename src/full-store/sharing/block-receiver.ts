@@ -19,9 +19,10 @@ import { entryDecoder, logReadOptions } from '../../features/encoding/stored-bat
 import type { FullParts } from '../full-parts.js';
 import { replaceHistory, replaceState } from '../restore.js';
 import { BatchApplier } from '../replication/batch-applier.js';
-import { readHistory, readState } from '../../features/snapshots/read-state.js';
+import { readHistory, readReplacement } from '../../features/snapshots/read-state.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import type { WriterElection } from './writer-election.js';
+import { schemaInNotes } from '../../log/format/schema-notes.js';
 
 /** The wait before a log is followed again that the database has refused to read, in ms. */
 const RETRY_MS = 100;
@@ -168,6 +169,8 @@ export class BlockReceiver {
     if (!continues(block, log.newest!) || block.index > index + 1)
       throw new MemoirError('LineageChanged', 'another process has restored the log, or renewed its lineage');
     log.checkNotErased(block);
+    const recorded = block.bodies.length === 0 ? await log.newestSchema(block) : undefined;
+    if (recorded !== undefined) this.#parts.parts.settings.releases?.learnRecorded(schemaInNotes(recorded.notes));
     this.#apply(block, await log.entries(block));
   }
 
@@ -223,7 +226,7 @@ export class BlockReceiver {
     // `log` moves together with the state: an append after unread blocks would damage the log.
     const latest = await log.latest();
     if (await this.#reloadErased(latest)) return;
-    const state = await readState(parts, latest);
+    const state = await readReplacement(parts, latest);
     const [before, newest] = [log.newest!, latest.newest!];
     const isErased = latest.erasure !== log.erasure;
     log.moveTo(newest);
@@ -255,6 +258,8 @@ export class BlockReceiver {
     const next: (readonly [Block, readonly Entry[]])[] = [];
     for await (const block of latest.readBlocks(log.newest!.index + 1))
       if (next.push([block, await latest.entries(block)]) === BLOCKS_AHEAD) break;
+    const recorded = await latest.newestSchema(next.at(-1)?.[0] ?? log.newest);
+    if (recorded !== undefined) parts.settings.releases?.learn(schemaInNotes(recorded.notes));
     queue.takeBack(() => new LogMoved(latest.newest!.index));
     replaceHistory(parts, same.state, same.history);
     log.erasure = latest.erasure;

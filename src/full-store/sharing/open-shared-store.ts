@@ -71,6 +71,7 @@ export async function openSharedStore(
     const queueParts = { durableLog: appendedLog, sharing, pendingBytesMax };
     const { parts, archive, queue } = await recover(settings, log, schedule, queueParts);
     const isOutdated = pendingUpgrades(parts).length > 0;
+    if (!isOutdated) settings.releases?.open();
     if (!isOutdated) await checkReferencesInSlices(parts.engine, settings);
     prepareForWrites(parts);
     const writer = new DurableWriter({ parts, archive, queue, durableLog: log, appendedLog, schedule, plan });
@@ -82,6 +83,7 @@ export async function openSharedStore(
     shared.start();
     await election.start();
     if (isOutdated) await waitForUpgrades(shared, election, plan);
+    await recordOrClose(shared);
     writer.start();
     const effects = startSharedEffects(parts, shared, { log, plan, election });
     const project: SharedStoreParts['project'] = (...given) => followStore(parts, shared, ...given);
@@ -108,6 +110,15 @@ async function waitForUpgrades(
     await upgraded;
   } catch (error) {
     ignoreRejection(upgraded);
+    await shared.close().catch(() => undefined);
+    throw error;
+  }
+}
+
+async function recordOrClose(shared: SharedWriter): Promise<void> {
+  try {
+    await shared.recordRelease();
+  } catch (error) {
     await shared.close().catch(() => undefined);
     throw error;
   }

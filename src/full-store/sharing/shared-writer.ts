@@ -15,6 +15,7 @@ import type { FullWriter } from '../writers/full-writer.js';
 import type { AppendTurns } from './append-turns.js';
 import { BlockReceiver, type BlockReceiverParts } from './block-receiver.js';
 import { sharedErasureLog } from './shared-erasure.js';
+import { recordRelease } from '../../features/encoding/log-history.js';
 
 export interface SharedWriterParts extends BlockReceiverParts {
   readonly writer: DurableWriter;
@@ -91,6 +92,13 @@ export class SharedWriter implements FullWriter {
     }
   }
 
+  /** Records the release of this process in the log, unless it is there. Call it when the upgrades have run. */
+  async recordRelease(): Promise<void> {
+    const { parts, queue, log } = this.#parts;
+    parts.settings.releases?.open();
+    await this.#untilAppended(() => queue.runExclusive(() => recordRelease(log, parts.written().schema, true)));
+  }
+
   get hasQueuedCalls(): boolean {
     return this.#calls.size > 0;
   }
@@ -164,18 +172,19 @@ export class SharedWriter implements FullWriter {
     // All calls that were made before a marker is appended can wait for the same one.
     this.#nextMarker ??= this.#markers.run(() => {
       this.#nextMarker = undefined;
-      return this.#appendMarker();
+      return this.#untilAppended(() => this.#parts.log.appendMarker());
     });
     return this.#nextMarker;
   }
 
-  async #appendMarker(): Promise<void> {
+  /** Appends a block without entries, again if another process was first. */
+  async #untilAppended(append: () => Promise<void>): Promise<void> {
     const { log } = this.#parts;
     for (;;) {
       const next = (log.newest?.index ?? 0) + 1;
       const { reloads } = this.#receiver;
       try {
-        await log.appendMarker();
+        await append();
         return;
       } catch (error) {
         // Whether the empty block was stored does not matter to callers.

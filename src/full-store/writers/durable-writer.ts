@@ -11,11 +11,12 @@ import { LogRetention } from '../archive/log-retention.js';
 import { durableErasureLog, type AppendedLog, type ErasureLog } from '../../features/erasure/erasure-log.js';
 import type { FullParts } from '../full-parts.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
-import { replaceState, SnapshotRestore } from '../restore.js';
+import { replaceState, schemaOfLoaded, SnapshotRestore } from '../restore.js';
 import type { RestoreOptions } from '../types/options.js';
 import { ClockCheck } from '../../store/clock-check.js';
 import type { FullWriter } from './full-writer.js';
 import type { SnapshotSchedule } from './snapshot-schedule.js';
+import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
 
 export interface DurableWriterParts extends RecoveredStore {
   /** Appends the batches of transactions to `durableLog`. */
@@ -181,7 +182,8 @@ export class DurableWriter implements FullWriter {
     this.#parts.streams.checkOpen();
     const { lineage, offset } = restoring;
     await restoring.whenLoaded((loaded) => {
-      const snapshot = loaded.snapshot(this.#parts.snapshotLayout(loaded), lineage, platform);
+      const layout = snapshotLayoutFor(this.#parts.settings.codec, schemaOfLoaded(loaded, this.#parts), loaded);
+      const snapshot = loaded.snapshot(layout, lineage, platform);
       return this.#durableLog.begin({ lineage, offset, snapshot: this.#schedule.measure(snapshot.chunks()) });
     });
     try {

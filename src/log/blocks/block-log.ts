@@ -167,6 +167,13 @@ export class BlockLog extends BlockReader implements ByteLog {
     this.syncs.record(platform.elapsed() - start);
   }
 
+  /** Any process may record a schema, not only the writer. @throws (rejects) `Conflict` if another block came first */
+  async recordSchema(schema: WrittenSchema): Promise<void> {
+    this.#checkOpen();
+    await this.saveSchema(schema);
+    await this.#put({ schema: schema.fingerprint });
+  }
+
   async #rewrite(change: LogChange): Promise<LogRewrite> {
     const append = this.#appendEntries.bind(this);
     return BlockRewrite.begin({ store: this.#store, log: this, change, append, report: this.report });
@@ -211,7 +218,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     for (;;) {
       const start = (this.newest?.index ?? 0) + 1;
       try {
-        await this.#put({ lineage, generation, start, head: offset });
+        await this.#put({ lineage, generation, start, head: offset, schema: undefined });
         break;
       } catch (error) {
         if (!(error instanceof LogMoved) || this.isOutdated) throw error;

@@ -223,6 +223,13 @@ export class BlockReader implements ReadableLog {
       .filter(({ offset }) => offset >= from && offset <= to);
   }
 
+  /** The schema that was appended or recorded last, up to a block. */
+  async newestSchema(block = this.newest): Promise<WrittenSchema | undefined> {
+    // Versions that do not know records keep the schema of a log that they reset.
+    const isReset = block !== undefined && block.start > 1 && block.index === block.start;
+    return block?.schema === undefined || isReset ? undefined : this.#schemaOf(block.schema);
+  }
+
   /** Stores a schema, so that blocks can refer to it. */
   async saveSchema(schema: WrittenSchema): Promise<void> {
     const { fingerprint } = schema;

@@ -24,8 +24,8 @@ export interface BlockHeader {
   readonly generation: string;
   /** The index of the block that reset the log; 1 if none has. */
   readonly start: number;
-  /** The fingerprint of the schema of the entries, if it has any. */
-  readonly schema?: string;
+  /** The fingerprint of the schema of its entries; without any, of the one that was appended or recorded last. */
+  readonly schema?: string | undefined;
   /** Whether the process lets another one append next, if several write. */
   readonly endsTurn?: boolean;
   /** The block that it was appended after. */
@@ -93,9 +93,10 @@ export function firstOffset({ head, bodies }: Block): number {
   return head + 1 - bodies.length;
 }
 
-/** Whether a block changes neither the content of the log nor who may write. Such blocks are used to find the end. */
+/** Whether a block changes neither the log, nor its schema, nor who may write. Such blocks are used to find the end. */
 export function isMarker(block: Block, previous: Block | undefined): boolean {
-  return block.bodies.length === 0 && block.writer === previous?.writer && continues(block, previous);
+  if (previous === undefined || block.bodies.length > 0) return false;
+  return block.writer === previous.writer && block.schema === previous.schema && continues(block, previous);
 }
 
 /** Whether the log was neither reset nor given a new lineage between two blocks. */

@@ -1,5 +1,5 @@
 import type { WrittenSchema } from '../byte-log.js';
-import { hasStreamState } from '../format/batch-schema.js';
+import { hasStreamState, needsIds } from '../format/batch-schema.js';
 
 const CODEC = 'memoir.codec';
 
@@ -7,17 +7,22 @@ const CODEC = 'memoir.codec';
  * Blocks have no format number. But every version of memoir refuses a codec that it does not know with `FormatUnknown`,
  * and shows its name.
  */
-const FORMAT_4 = ' in format 4, which needs a newer version of memoir';
+function suffixOf(schema: WrittenSchema): string {
+  const format = needsIds(schema) ? 6 : hasStreamState(schema) && 4;
+  return format === false ? '' : ` in format ${format}, which needs a newer version of memoir`;
+}
 
 /** The bytes of a schema that blocks refer to. */
 export function encodeSchema(schema: WrittenSchema): Uint8Array {
-  const stored = hasStreamState(schema) ? withCodec(schema, (name) => name + FORMAT_4) : schema;
+  const suffix = suffixOf(schema);
+  const stored = suffix === '' ? schema : withCodec(schema, (name) => name + suffix);
   return new TextEncoder().encode(JSON.stringify(stored));
 }
 
 export function decodeSchema(bytes: Uint8Array): WrittenSchema {
   const stored = JSON.parse(new TextDecoder().decode(bytes)) as WrittenSchema;
-  return hasStreamState(stored) ? withCodec(stored, (name) => name.replace(FORMAT_4, '')) : stored;
+  const suffix = suffixOf(stored);
+  return suffix === '' ? stored : withCodec(stored, (name) => name.replace(suffix, ''));
 }
 
 function withCodec(schema: WrittenSchema, rename: (name: string) => string): WrittenSchema {

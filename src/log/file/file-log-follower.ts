@@ -21,6 +21,7 @@ import { SegmentError } from './segments/segment-reader.js';
 import { Segment } from './segments/segment.js';
 import { readableSnapshotStore } from './snapshots/file-snapshot-store.js';
 import { openIfExists, readRange } from './files/atomic-write.js';
+import type { WrittenSchema } from '../byte-log.js';
 
 /** How often the folder is read again if the writer removes files in the meantime. */
 const REREADS = 10;
@@ -105,6 +106,10 @@ class FileFollower implements FollowedLog, IndexableLog {
 
   get erasure(): number {
     return this.#list.erasure;
+  }
+
+  newestSchema(): Promise<WrittenSchema | undefined> {
+    return Promise.resolve(this.#list.newest?.header.schema);
   }
 
   get canIndex(): boolean {

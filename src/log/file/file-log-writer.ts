@@ -16,11 +16,12 @@ import { BODY_BYTES_MAX } from '../format/frame.js';
 import type { DiskSpace, IndexableLog, IndexedLog, Indexer } from '../indexed-log.js';
 import { FolderRewrite } from './erasure/log-rewrite.js';
 import type { FileLogSettings } from './file-log-settings.js';
+import { LogFailure } from './log-failure.js';
 import { OldSegments } from './old-segments.js';
 import { commitReset, prepareReset } from './recovery/log-reset.js';
 import type { EntryRef } from './segments/hash-chain.js';
 import { markerSteps, removeShutdownMarker, writeShutdownMarker } from './recovery/shutdown-marker.js';
-import { outcomeUnknownError, refusedError, toMemoirError } from './files/file-errors.js';
+import { outcomeUnknownError, toMemoirError } from './files/file-errors.js';
 import { accessTo, syncAccessTo, type Access } from './lock/fenced-disk.js';
 import type { WriterLock } from './lock/writer-lock.js';
 import type { RecoveredLog } from './recovery/crash-recovery.js';
@@ -55,11 +56,7 @@ export class FileLog implements ByteLog, IndexableLog {
   #startsSegment: boolean;
   /** Whether the shutdown marker may exist. */
   #hasMarker: boolean;
-  /** Why appends are refused, once the log has failed. */
-  #failure: { readonly cause: unknown } | undefined;
-  /** Whether it failed after the affected appends had been acknowledged. */
-  #failedAfterAck = false;
-  #reportFailure: (error: MemoirError) => void = () => {};
+  readonly #failure: LogFailure;
   /** Whether a reset failed midway, so that the files may already be those of the new log. */
   #isResetInDoubt = false;
   readonly #old: OldSegments;
@@ -71,6 +68,7 @@ export class FileLog implements ByteLog, IndexableLog {
   constructor(settings: FileLogSettings, found: RecoveredLog, lock: WriterLock, warning: MemoirError | undefined) {
     const { host, dir, policy } = settings;
     this.#settings = settings;
+    this.#failure = new LogFailure(dir);
     this.#list = new SegmentList(host.disk, dir, found.segments, found.last.offset);
     this.#startsSegment = this.#list.isNewestLarge;
     this.#last = found.last;
@@ -80,7 +78,7 @@ export class FileLog implements ByteLog, IndexableLog {
     this.#lock = lock;
     this.#access = accessTo(host.disk, lock);
     this.#backgroundSync = new BackgroundSync(host, settings.everyMs, () =>
-      runSteps(this.#tail!.sync()).catch((cause: unknown) => this.#failAfterAck(cause)),
+      runSteps(this.#tail!.sync()).catch((cause: unknown) => this.#failure.failAfterAck(cause)),
     );
     const { blocking } = host.disk;
     this.canIndex = blocking !== undefined;
@@ -91,7 +89,7 @@ export class FileLog implements ByteLog, IndexableLog {
         if (this.#backgroundSync.isOverdue) runStepsNow(this.#syncNow());
       };
     }
-    lock.onLost = (error) => this.#loseFolder(error);
+    lock.onLost = (error) => this.#failure.loseFolder(error);
     this.#lineage = found.lineage;
     this.#old = new OldSegments(settings, this.#list);
     this.checkpointBytesMin = settings.segmentBytes;
@@ -117,6 +115,18 @@ export class FileLog implements ByteLog, IndexableLog {
 
   append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
     return (this.#running = runSteps(this.#append(this.#access, bodies, schema, isAlone)));
+  }
+
+  recordSchema(schema: WrittenSchema): Promise<void> {
+    this.#assertUsable();
+    // It is closed again, since `appendSync` opens its files in another way.
+    const recorded = runSteps(this.#tailFor(this.#access, schema)).then(() => runSteps(this.#closeTail()));
+    this.#running = recorded;
+    return recorded;
+  }
+
+  newestSchema(): Promise<WrittenSchema | undefined> {
+    return Promise.resolve(this.#list.newest?.header.schema);
   }
 
   begin(start: LogStart): Promise<void> {
@@ -146,7 +156,7 @@ export class FileLog implements ByteLog, IndexableLog {
   }
 
   async compact(before: number): Promise<void> {
-    if (this.#isResetInDoubt) throw this.#refused();
+    if (this.#isResetInDoubt) throw this.#failure.refusal();
     await this.#old.compact(before);
   }
 
@@ -171,7 +181,7 @@ export class FileLog implements ByteLog, IndexableLog {
   }
 
   onFailure(tell: (error: MemoirError) => void): void {
-    this.#reportFailure = tell;
+    this.#failure.report = tell;
   }
 
   close(): Promise<void> {
@@ -183,19 +193,12 @@ export class FileLog implements ByteLog, IndexableLog {
     this.#assertUsable();
     if (bodies.length === 0) return;
     checkBodies(bodies, this.head);
-    let tail: SegmentWriter;
-    try {
-      const segment = this.#segmentFor(schema);
-      tail = this.#tail?.segment === segment ? this.#tail : yield* this.#openTail(access, segment);
-    } catch (error) {
-      // earlier entries may be in doubt, but these were certainly not written
-      return this.#fail('LogRefused', error instanceof MemoirError ? (error.cause ?? error) : error);
-    }
+    const tail = yield* this.#tailFor(access, schema);
     const group = tail.encode(bodies);
     try {
       yield* tail.write(group, isAlone && this.#settings.blockingWrites);
     } catch (error) {
-      this.#fail((yield* tail.undoWrite(error)) ? 'LogRefused' : 'OutcomeUnknown', error);
+      this.#failure.fail((yield* tail.undoWrite(error)) ? 'LogRefused' : 'OutcomeUnknown', error);
     }
     try {
       // A failed sync is not retried: the operating system may have dropped the dirty pages, and would report success.
@@ -203,10 +206,10 @@ export class FileLog implements ByteLog, IndexableLog {
       // A process that takes over keeps all entries that were written while this one held the lock.
       if (!tail.isAtPath() || !this.#lock.isFresh(access.disk)) yield* this.#assertReadable(access, tail, group);
     } catch (error) {
-      this.#fail('OutcomeUnknown', error);
+      this.#failure.fail('OutcomeUnknown', error);
     }
     // The background sync of earlier entries failed in the meantime.
-    if (this.#failure !== undefined) this.#fail('OutcomeUnknown', this.#failure.cause);
+    if (this.#failure.first !== undefined) this.#failure.fail('OutcomeUnknown', this.#failure.first.cause);
     tail.advance(group);
     this.#last = tail.segment.last;
     if (this.#settings.policy === 'timed') this.#backgroundSync.schedule();
@@ -222,7 +225,7 @@ export class FileLog implements ByteLog, IndexableLog {
       await this.#old.reset(offset, () => commitReset(host.disk, dir, temporary, marker));
     } catch (error) {
       this.#isResetInDoubt = true;
-      this.#fail('OutcomeUnknown', error);
+      this.#failure.fail('OutcomeUnknown', error);
     }
     await this.#backgroundSync.stop();
     // The file has been removed, so errors in closing it do not matter.
@@ -250,7 +253,7 @@ export class FileLog implements ByteLog, IndexableLog {
       });
     } catch (error) {
       if (!rewrite.isCommitted) await rewrite.cancel();
-      this.#fail(rewrite.isCommitted ? 'OutcomeUnknown' : 'LogRefused', error);
+      this.#failure.fail(rewrite.isCommitted ? 'OutcomeUnknown' : 'LogRefused', error);
     }
     this.#last = this.#list.newest!.last;
     this.#hasMarker = true;
@@ -263,16 +266,22 @@ export class FileLog implements ByteLog, IndexableLog {
   #assertUsable(): void {
     const { dir } = this.#settings;
     if (this.#closed !== undefined) throw new MemoirError('LogRefused', `the log in ${dir} is closed; open it again`);
-    if (this.#failure !== undefined) throw this.#refused();
+    if (this.#failure.first !== undefined) throw this.#failure.refusal();
   }
 
-  /** The newest segment, or a new one if that is full or has another schema, lineage or policy. */
-  #segmentFor(schema: WrittenSchema): Segment {
+  /** Opens the newest segment, or a new one if that is full or has another schema, lineage or policy. */
+  *#tailFor(access: Access, schema: WrittenSchema): Steps<SegmentWriter> {
     const { policy, segmentBytes } = this.#settings;
     const { newest } = this.#list;
     const isFull = this.#startsSegment || (newest?.size ?? 0) >= segmentBytes;
     const { isKept } = this.#old;
-    return nextSegment(newest, isFull, { lineage: this.lineage, policy, schema, last: this.#last, isKept });
+    try {
+      const segment = nextSegment(newest, isFull, { lineage: this.lineage, policy, schema, last: this.#last, isKept });
+      return this.#tail?.segment === segment ? this.#tail : yield* this.#openTail(access, segment);
+    } catch (error) {
+      // earlier entries may be in doubt, but the next ones were certainly not written
+      return this.#failure.fail('LogRefused', error instanceof MemoirError ? (error.cause ?? error) : error);
+    }
   }
 
   /** Opens a segment for appends, and creates it if it is new. */
@@ -300,7 +309,7 @@ export class FileLog implements ByteLog, IndexableLog {
     if (loss === undefined) return;
     const message = `${tail.path} was ${loss} while the log was open: restore a backup`;
     const error = new MemoirError('LogRefused', message, { file: tail.path });
-    this.#loseFolder(error);
+    this.#failure.loseFolder(error);
     const marker = { ...this.#last, lineage: this.lineage, isReset: false };
     // Lets the next process see that entries are missing.
     if (loss === 'removed') yield* ignoringErrors(() => markerSteps(disk, this.#settings.dir, marker));
@@ -325,65 +334,34 @@ export class FileLog implements ByteLog, IndexableLog {
   *#syncNow(): Steps<void> {
     yield* settled(this.#backgroundSync.stop());
     if (this.#settings.policy === 'always' || this.#tail === undefined) return;
-    if (this.#failure !== undefined) throw this.#refused();
+    if (this.#failure.first !== undefined) throw this.#failure.refusal();
     try {
       yield* this.#tail.sync();
     } catch (cause) {
-      this.#failAfterAck(cause);
+      this.#failure.failAfterAck(cause);
       throw outcomeUnknownError(this.#settings.dir, cause);
     }
   }
 
   /** A snapshot must not be newer than the log on disk, nor leave a part in the folder of another writer. */
   async #beforeSave(): Promise<void> {
-    if (this.#isResetInDoubt) throw this.#refused();
+    if (this.#isResetInDoubt) throw this.#failure.refusal();
     await this.#access.assertHeld();
     await runSteps(this.#syncNow());
     this.#startsSegment = this.#list.isNewestLarge;
-  }
-
-  /**
-   * Fails the log because acknowledged entries may be lost. Reports it through `onFailure`, as no append is waiting for
-   * it.
-   */
-  #failAfterAck(cause: unknown): void {
-    this.#failedAfterAck = true;
-    if (this.#failure !== undefined) return;
-    this.#failure = { cause };
-    this.#reportFailure(outcomeUnknownError(this.#settings.dir, cause));
-  }
-
-  /** Refuses further appends, because the folder is no longer that of this writer. */
-  #loseFolder(error: MemoirError): void {
-    if (this.#failure !== undefined) return;
-    this.#failure = { cause: error };
-    this.#reportFailure(error);
-  }
-
-  /** Refuses all further appends. @throws the error of the current append */
-  #fail(code: 'LogRefused' | 'OutcomeUnknown', cause: unknown): never {
-    this.#failure ??= { cause };
-    const { dir } = this.#settings;
-    if (code === 'LogRefused') throw refusedError(`the append to the log in ${dir} failed; open the log again`, cause);
-    throw outcomeUnknownError(dir, cause);
-  }
-
-  #refused(): MemoirError {
-    const { dir } = this.#settings;
-    return refusedError(`the log in ${dir} failed earlier; open it again`, this.#failure!.cause);
   }
 
   async #closeNow(): Promise<void> {
     const { host, dir } = this.#settings;
     await Promise.allSettled([this.#running]);
     try {
-      await this.#old.close(this.#failure === undefined);
-      if (this.#failure === undefined) await runSteps(this.#syncNow());
+      await this.#old.close(this.#failure.first === undefined);
+      if (this.#failure.first === undefined) await runSteps(this.#syncNow());
       await this.#backgroundSync.stop();
       if (this.#tail !== undefined) await runSteps(this.#tail.close());
       this.#tail = undefined;
-      if (this.#failedAfterAck) throw this.#refused();
-      if (this.#failure !== undefined || this.#hasMarker || !(await this.#lock.isHeld())) return;
+      if (this.#failure.isAfterAck) throw this.#failure.refusal();
+      if (this.#failure.first !== undefined || this.#hasMarker || !(await this.#lock.isHeld())) return;
       await writeShutdownMarker(host.disk, dir, { ...this.#last, lineage: this.lineage, isReset: false });
     } catch (error) {
       throw toMemoirError(error, `the log in ${dir} was not closed cleanly, and will be verified when it is opened`);

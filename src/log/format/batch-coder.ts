@@ -6,7 +6,8 @@ import { plainToJson, plainFromJson } from '../../codecs/values/plain-json.js';
 import type { TableReader, SchemaReaders } from '../../codecs/evolution/schema-readers.js';
 import { avroName } from '../../codecs/shapes/avro-names.js';
 import { storedRowCoder } from '../../codecs/evolution/unknown-fields.js';
-import type { StoreSchema, TableSchema } from '../../codecs/schema/store-schema.js';
+import type { UnknownTable } from '../../codecs/evolution/unknown-table.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../batch.js';
 import { EventDecoder, EventEncoder, type UnknownEventSink } from './event-coder.js';
 import { rekeyChanges, type DecodedChange } from './primary-key-migration.js';
@@ -119,7 +120,7 @@ export const NO_EVENTS: readonly AnyEvent[] = Object.freeze([]);
 /** Receives what a batch has of tables and event types that the definitions lack. */
 export interface UnknownDataSink extends UnknownEventSink {
   /** Called for each changed row, before the batch is returned. */
-  changeUnknown(table: TableSchema, key: unknown, after: Row | undefined, offset: number): void;
+  changeUnknown(table: UnknownTable, key: unknown, after: Row | undefined, offset: number): void;
 }
 
 /** Decodes batches of one schema. `readings` has an entry per table, in the order of that schema. */
@@ -148,7 +149,7 @@ export class BatchDecoder {
     const head = readBatchHead(from);
     const decoded = this.#decodedChanges(from, head.offset);
     const changes = this.#mayChangeKeys ? rekeyChanges(decoded, head.offset) : decoded.map(changeOf);
-    return withContent(head, changes, this.#events === undefined ? NO_EVENTS : this.#events.read(from));
+    return withContent(head, changes, this.#events === undefined ? NO_EVENTS : this.#events.read(from, head));
   }
 
   /** Does the same in steps, between which the caller can pause. */
@@ -162,7 +163,7 @@ export class BatchDecoder {
       }
     }
     const changes = this.#mayChangeKeys ? rekeyChanges(decoded, head.offset) : yield* inSteps(decoded, changeOf);
-    const events = this.#events === undefined ? NO_EVENTS : yield* this.#events.readInSteps(from, STEP_SIZE);
+    const events = this.#events === undefined ? NO_EVENTS : yield* this.#events.readInSteps(from, head, STEP_SIZE);
     return withContent(head, changes, events);
   }
 

@@ -6,10 +6,25 @@ import type { EventDataReader } from '../../codecs/evolution/schema-readers.js';
 import { avroName } from '../../codecs/shapes/avro-names.js';
 import { eventNamespace, type RowSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyEvent } from '../batch.js';
+import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
 
-/** Receives the positions of events whose type the definitions lack: they are skipped, but count in their streams. */
+/** An event whose type the definitions lack. It is left out of its batch, but counts in its stream. */
+export interface SkippedEvent {
+  readonly stream: string;
+  readonly position: number;
+  /** The id of its type; undefined if that is dropped. */
+  readonly id: string | undefined;
+}
+
 export interface UnknownEventSink {
-  advanceStream(stream: string, position: number): void;
+  skipEvent(event: SkippedEvent): void;
+}
+
+/** By the events of a decoded batch, which its copies share. */
+const skipped = new WeakMap<readonly AnyEvent[], SkippedEvent[]>();
+
+export function skippedBeside(events: readonly AnyEvent[]): readonly SkippedEvent[] | undefined {
+  return skipped.get(events);
 }
 
 /**
@@ -64,36 +79,46 @@ export class EventDecoder {
     this.#unknown = unknown;
   }
 
-  read(from: ByteReader): readonly AnyEvent[] {
+  read(from: ByteReader, origin: EventOrigin): readonly AnyEvent[] {
     const events: AnyEvent[] = [];
     for (let count = from.count(); count > 0; count = from.count()) {
-      for (let i = 0; i < count; i++) this.#event(from, events);
+      for (let i = 0; i < count; i++) this.#event(from, origin, events);
     }
     return events;
   }
 
   /** Does the same, and yields after every `size` events. */
-  *readInSteps(from: ByteReader, size: number): Generator<undefined, readonly AnyEvent[], undefined> {
+  *readInSteps(
+    from: ByteReader,
+    origin: EventOrigin,
+    size: number,
+  ): Generator<undefined, readonly AnyEvent[], undefined> {
     const events: AnyEvent[] = [];
     for (let count = from.count(); count > 0; count = from.count()) {
       for (let i = 0; i < count; i++) {
-        this.#event(from, events);
+        this.#event(from, origin, events);
         if (i % size === size - 1) yield undefined;
       }
     }
     return events;
   }
 
-  #event(from: ByteReader, events: AnyEvent[]): void {
-    const { type, read } = this.#readings[readBranch(from, this.#readings.length)]!;
-    const data = read(from) as AnyEvent['data'];
+  #event(from: ByteReader, origin: EventOrigin, events: AnyEvent[]): void {
+    const { type, unknownId, read } = this.#readings[readBranch(from, this.#readings.length)]!;
+    const data = read(from, origin) as AnyEvent['data'];
     const isInStream = readBranch(from, 2) === 1;
     const stream = isInStream ? from.string() : undefined;
     const position = isInStream ? from.long() : undefined;
     if (position !== undefined && position < 1)
       throw new ValueError('Damaged', `has an event at position ${position} of a stream, before byte ${from.at}`);
     if (type !== undefined) events.push({ type, data, stream, position });
-    else if (stream !== undefined) this.#unknown?.advanceStream(stream, position!);
+    else if (stream !== undefined) this.#skip({ stream, position: position!, id: unknownId }, events);
+  }
+
+  #skip(event: SkippedEvent, events: readonly AnyEvent[]): void {
+    if (!skipped.has(events)) skipped.set(events, []);
+    skipped.get(events)!.push(event);
+    this.#unknown?.skipEvent(event);
   }
 }
 

@@ -61,10 +61,20 @@ function locate(
   return { id: `${table} ${toBase64Url(encodeKey(parts))}`, table: table!, key };
 }
 
-/** The error for two rows of a batch, or of a snapshot if `offset` is absent, that migration gave the same key. */
-export function duplicateKeyError(table: string, key: unknown, offset?: number): MemoirError {
+/**
+ * The error for two rows of a batch, or of a snapshot if `offset` is absent, that get the same key.
+ *
+ * @param aliases the tables that were merged into this one, if that is the cause
+ */
+export function duplicateKeyError(
+  table: string,
+  key: unknown,
+  offset?: number,
+  aliases: readonly string[] = [],
+): MemoirError {
+  const cause = aliases.length === 0 ? '`migrate`' : `its alias ${aliases.join(', ')}`;
   const where = offset === undefined ? 'the snapshot' : `batch ${offset}`;
-  const reason = `table ${table}: \`migrate\` gives two rows of ${where} the key ${show(key)}`;
+  const reason = `table ${table}: ${cause} gives two rows of ${where} the key ${show(key)}`;
   return new MemoirError('SchemaIncompatible', `${reason}; keys must be unique`, {
     table,
     key: tupleOf(key),

@@ -4,11 +4,12 @@ import { readBlocks, readHead } from '../../codecs/bytes/avro-container.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import type { TableReader, SchemaReaders } from '../../codecs/evolution/schema-readers.js';
-import { readSchema, type StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch, RememberedId } from '../batch.js';
 import { BatchDecoder, readSequences } from './batch-coder.js';
 import { DEPENDENCIES_NOTE, readDependencyNote } from './dependency-sequences.js';
 import { footerBranch, SNAPSHOT_FORMAT } from './snapshot-layout.js';
+import { schemaInNotes } from './schema-notes.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -80,7 +81,8 @@ export function readSnapshotHeader(bytes: Uint8Array, codecs: readonly ByteCodec
   const offset = Number(note('offset'));
   if (!Number.isSafeInteger(offset) || offset < 0) throw new ValueError('Damaged', 'has no valid offset in its header');
   const dependencies = readDependencyNote(notes.get(DEPENDENCIES_NOTE));
-  return { bytes, format, codec, schema: readSchema(note('schema')), lineage: note('lineage'), offset, dependencies };
+  const schema = schemaInNotes(Object.fromEntries(notes));
+  return { bytes, format, codec, schema, lineage: note('lineage'), offset, dependencies };
 }
 
 /** Verifies the checksum, step by step, before anything is decoded; returns the footer. */

@@ -1,12 +1,13 @@
 import type { ByteCodec, RowCoder } from '../../codecs/schema/byte-codec.js';
 import { storedRowCoder } from '../../codecs/evolution/unknown-fields.js';
-import { schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { BatchEncoder, rowSchema, rowType } from './batch-coder.js';
+import { schemaNotes } from './schema-notes.js';
 
 /** The newest format of snapshots. Older formats stay readable. */
-export const SNAPSHOT_FORMAT = 4;
+export const SNAPSHOT_FORMAT = 6;
 
-/** Sequences with this prefix are settings that every writer must adhere to. Only format 4 can have them. */
+/** Sequences with this prefix are settings that every writer must adhere to. They need format 4. */
 export const SETTING_PREFIX = 'memoir.setting.';
 
 /**
@@ -72,7 +73,7 @@ export class SnapshotLayout {
       'memoir.kind': 'snapshot',
       'memoir.format': String(this.format),
       'memoir.codec': this.codec.name,
-      'memoir.schema': schemaText(this.schema),
+      ...schemaNotes(this.schema),
       'memoir.lineage': lineage,
       'memoir.offset': String(offset),
     };

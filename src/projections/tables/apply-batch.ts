@@ -5,6 +5,7 @@ import { duplicateKeyError } from '../../log/format/primary-key-migration.js';
 import { invertChange } from './diff.js';
 import type { Engine } from './engine.js';
 import type { TableState } from './table-state.js';
+import { equalFields } from '../../codecs/values/equality.js';
 
 /** Applies a batch to the state before it. Uses only `after`, and checks no constraints: the log is authoritative. */
 export function applyBatch(engine: Engine, { offset, changes }: Pick<AnyBatch, 'offset' | 'changes'>): void {
@@ -57,11 +58,14 @@ export function loadBatch(engine: Engine, { offset, changes }: AnyBatch): void {
   }
 }
 
-/** The slot of the changed row, or −1. Throws if a migration gave two rows the same key. */
-function slotFor(table: TableState, primaryKey: Key, offset: number, { key, before }: AnyChange): number {
+/** The slot of the changed row, or −1. Throws if a migration or an alias gave two rows the same key. */
+function slotFor(table: TableState, primaryKey: Key, offset: number, { key, before, after }: AnyChange): number {
   const slot = table.slotOf(primaryKey);
-  if (before === undefined && slot >= 0 && table.definition.isMigrated === true && table.rows.at(slot) !== undefined)
-    throw duplicateKeyError(table.name, key, offset);
+  const present = before === undefined && slot >= 0 ? table.rows.at(slot) : undefined;
+  const { isMigrated = false, aliases } = table.definition;
+  // `addTable` inserts the rows that were kept for its table once more.
+  if (present !== undefined && (isMigrated || (aliases.length > 0 && !equalFields(present, after!))))
+    throw duplicateKeyError(table.name, key, offset, isMigrated ? [] : aliases);
   return slot;
 }
 

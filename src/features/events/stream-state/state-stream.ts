@@ -1,11 +1,12 @@
 import type { AnyStreamEvent, StreamRange } from '../../../log/event-stream-types.js';
 import { MemoirError, show } from '../../../platform/errors.js';
-import { EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
+import { EVENTS_TABLE, idOfKeptType } from '../../../codecs/evolution/event-rows.js';
 import { cloneData } from '../../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../../codecs/values/traversal-limits.js';
 import { oldestNeeded, spanOf, type Span } from '../stream-span.js';
 import { refusal, type EventDefinitions } from '../emitted-events.js';
 import { streamRow, type EventRow, type ReadRow, type StreamRow } from './stream-tables.js';
+import type { SkippedEvents } from '../../encoding/skipped-events.js';
 
 /** An `EventStream` with events of any type. */
 export interface AnyStream {
@@ -20,6 +21,7 @@ export interface StateStreamSource {
   readonly head: number;
   readonly events: EventDefinitions;
   readonly rows: ReadRow;
+  readonly skippedEvents: SkippedEvents;
   /** Has the events from before the stream became state; undefined if they must not be read. */
   readonly older: AnyStream | undefined;
   /** The events of the running transaction, which are not in the state yet. */
@@ -106,7 +108,10 @@ export class StateStream implements AnyStream {
   /** A copy, with the fields of the data in the order of their codec; undefined if the type is not defined. */
   #eventOf({ offset, at, id, meta, type, data, position }: EventRow): AnyStreamEvent | undefined {
     const definition = this.#source.events.get(type);
-    if (definition === undefined) return undefined;
+    if (definition === undefined) {
+      this.#source.skippedEvents.add(this.name, position, idOfKeptType(type));
+      return undefined;
+    }
     try {
       const copy = definition.normalize(data, new TraversalLimits('EventInvalid')) as AnyStreamEvent['data'];
       return { offset, at, id, meta: cloneData(meta), type, data: copy, position };

@@ -12,11 +12,13 @@ import { StateStream, type AnyStream } from './state-stream.js';
 import type { StreamReader } from './stream-reader.js';
 import { optionMissingError, streamRow, type EventRow, type ReadRow } from './stream-tables.js';
 import { addEvent, truncateStream } from './stream-writes.js';
+import type { SkippedEvents } from '../../encoding/skipped-events.js';
 
 export interface StreamStateSettings {
   /** The prefixes of `streamsAsState`; undefined without that option. Its tables are among the definitions. */
   readonly streamPrefixes: readonly string[] | undefined;
   readonly events: EventDefinitions;
+  readonly skippedEvents: SkippedEvents;
   /** Undefined unless the store is that of a state machine. */
   readonly machine: { readonly halt: HaltCommand } | undefined;
 }
@@ -58,16 +60,16 @@ export class StreamState implements StreamReader {
   open(logged: AnyStream, rows: ReadRow): AnyStream {
     const { name, head } = logged;
     if (!this.includes(name)) return logged;
-    const { events } = this.#settings;
-    return new StateStream({ name, head, events, rows, older: logged, own: [], truncated: () => 1 });
+    const { events, skippedEvents } = this.#settings;
+    return new StateStream({ name, head, events, skippedEvents, rows, older: logged, own: [], truncated: () => 1 });
   }
 
   openIn(logged: AnyStream, rows: ReadRow, own: readonly AnyStreamEvent[], truncated: () => number): AnyStream {
     const { name, head } = logged;
-    const { events, machine } = this.#settings;
+    const { events, skippedEvents, machine } = this.#settings;
     if (!this.includes(name)) return machine === undefined ? logged : new LocalStream(logged, machine.halt);
     const older = machine === undefined ? logged : undefined;
-    return new StateStream({ name, head, events, rows, older, own, truncated });
+    return new StateStream({ name, head, events, skippedEvents, rows, older, own, truncated });
   }
 
   /** Records in a batch which streams are state from its offset on, if the log does not say so yet. */

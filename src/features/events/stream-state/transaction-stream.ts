@@ -1,10 +1,12 @@
 import type { AnyStreamEvent, StreamRange } from '../../../log/event-stream-types.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import { StateStream, type AnyStream } from './state-stream.js';
+import type { CheckSkipped } from '../skipped-check.js';
 
 /** What a stream needs of its transaction. */
 export interface StreamOwner {
   readonly emitted: { headOf(stream: string): number };
+  readonly checkSkipped: CheckSkipped;
   truncate(stream: string, before: number): void;
 }
 
@@ -19,6 +21,11 @@ export class TransactionStream implements AnyStream {
     ({ name: this.name, head: this.head } = stream);
     this.#stream = stream;
     this.#tx = tx;
+  }
+
+  /** Call after a stream was read for a decision. It is static, since users get these objects. */
+  static checkSkipped(stream: unknown, from: number): void {
+    if (stream instanceof TransactionStream) stream.#tx.checkSkipped(stream.name, Math.max(from, stream.start));
   }
 
   get start(): number {

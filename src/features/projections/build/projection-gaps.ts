@@ -1,5 +1,6 @@
 import type { CurrentSchema } from '../../../codecs/evolution/current-schema.js';
-import { canReadTable } from '../../../codecs/evolution/schema-readers.js';
+import { canReadTable } from '../../../codecs/evolution/incompatibilities.js';
+import { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
 import type { StoreSchema } from '../../../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
@@ -50,8 +51,9 @@ export class ProjectionGaps {
   }
 
   #missingIn(written: StoreSchema, today: CurrentSchema): readonly string[] {
+    const mapping = SchemaMapping.of(written, today);
     return this.#projections
-      .filter((one) => !derivedTablesOf(one, this.#projections).every((table) => canReadTable(written, today, table)))
+      .filter((one) => !derivedTablesOf(one, this.#projections).every((table) => canReadTable(mapping, table)))
       .map(({ name }) => name);
   }
 

@@ -1,4 +1,5 @@
-import { findSuccessor, type CurrentRowSchema, type CurrentSchema } from '../../../codecs/evolution/current-schema.js';
+import type { CurrentSchema } from '../../../codecs/evolution/current-schema.js';
+import { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
 import type { RowSchema, StoreSchema } from '../../../codecs/schema/store-schema.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { dependencySequence, versionSequence } from '../../../txn/metadata/reserved-sequences.js';
@@ -16,18 +17,18 @@ export function hasMigratedInput(
   { tables, sources, events }: ProjectionDefinition,
   { written, today }: Schemas,
 ): boolean {
-  if (isMigrated(tables, written.tables, today.tables)) return false;
-  return isMigrated(sources, written.tables, today.tables) || isMigrated(events, written.events, today.events);
+  const mapping = SchemaMapping.of(written, today);
+  const migratedTables = migrated(written.tables, (name) => mapping.tableOf(name));
+  if (migratedTables.some((name) => tables.has(name))) return false;
+  const migratedEvents = migrated(written.events ?? [], (name) => mapping.eventOf(name));
+  return migratedTables.some((name) => sources.has(name)) || migratedEvents.some((name) => events.has(name));
 }
 
-function isMigrated(
-  names: ReadonlyMap<string, unknown>,
-  written: readonly RowSchema[] = [],
-  today: readonly CurrentRowSchema[] = [],
-): boolean {
-  return written.some((one) => {
-    const now = findSuccessor(one, today, written);
-    return now !== undefined && names.has(now.name) && now.version > one.version;
+/** The present names of stored tables or event types that `migrate` converts. */
+function migrated(written: readonly RowSchema[], find: (stored: string) => RowSchema | undefined): readonly string[] {
+  return written.flatMap(({ name, version }) => {
+    const now = find(name);
+    return now !== undefined && now.version > version ? [now.name] : [];
   });
 }
 

@@ -2,7 +2,7 @@ import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { containerHead, readHead } from '../../../codecs/bytes/avro-container.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import type { WrittenSchema } from '../../byte-log.js';
-import { hasStreamState } from '../../format/batch-schema.js';
+import { hasStreamState, needsIds } from '../../format/batch-schema.js';
 import { DIGEST_BYTES, equalBytes } from '../../format/frame.js';
 import type { DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
@@ -39,7 +39,14 @@ export const SEGMENT_FORMAT = '2';
 export const SALTED_FORMAT = '3';
 /** What the files call those two if the store has streams as state. Their bytes are laid out the same way. */
 const WITH_STREAMS: Readonly<Record<string, string>> = { [SEGMENT_FORMAT]: '4', [SALTED_FORMAT]: '5' };
-export const FORMATS: readonly string[] = ['1', SEGMENT_FORMAT, SALTED_FORMAT, ...Object.values(WITH_STREAMS)];
+/** The same if the entries need the history of their schema, with or without such streams. */
+const WITH_IDS: Readonly<Record<string, string>> = { [SEGMENT_FORMAT]: '6', [SALTED_FORMAT]: '7' };
+export const FORMATS: readonly string[] = [
+  '1',
+  SEGMENT_FORMAT,
+  SALTED_FORMAT,
+  ...[WITH_STREAMS, WITH_IDS].flatMap(Object.values<string>),
+];
 /** The limit for a header; a larger one is damaged. */
 const HEADER_BYTES_MAX = 2 ** 26;
 /** The size of the magic number of Avro files. */
@@ -56,7 +63,7 @@ export function encodeSegmentHeader(head: SegmentHeaderFields): SegmentHeader {
     ...head.schema.notes,
     'memoir.fingerprint': head.schema.fingerprint,
     'memoir.kind': 'log',
-    'memoir.format': hasStreamState(head.schema) ? WITH_STREAMS[head.format]! : head.format,
+    'memoir.format': formatName(head),
     'memoir.lineage': head.lineage,
     'memoir.base': String(head.base),
     'memoir.previous': toHex(head.previous),
@@ -65,6 +72,11 @@ export function encodeSegmentHeader(head: SegmentHeaderFields): SegmentHeader {
     ...(head.isKept && { 'memoir.keep': 'all' }),
   });
   return { ...head, bytes, syncMarker };
+}
+
+function formatName({ format, schema }: SegmentHeaderFields): string {
+  if (needsIds(schema)) return WITH_IDS[format]!;
+  return hasStreamState(schema) ? WITH_STREAMS[format]! : format;
 }
 
 /** The fields that all entries of a segment share. */
@@ -129,7 +141,7 @@ export function parseSegmentHeader(bytes: Uint8Array): SegmentHeader {
   const base = Number(notes.get('memoir.base'));
   const fsync = notes.get('memoir.fsync');
   const head = encodeSegmentHeader({
-    format: Object.keys(WITH_STREAMS).find((plain) => WITH_STREAMS[plain] === format) ?? format,
+    format: Object.keys(WITH_IDS).find((plain) => [WITH_STREAMS[plain], WITH_IDS[plain]].includes(format)) ?? format,
     base,
     lineage: notes.get('memoir.lineage') ?? '',
     previous: parseDigest(notes.get('memoir.previous') ?? ''),

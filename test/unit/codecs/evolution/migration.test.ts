@@ -199,7 +199,7 @@ describe('checkCompatibility', () => {
     expect(() => checkCompatibility('{', newer)).toThrow(expect.objectContaining({ code: 'Damaged' }));
   });
 
-  it('rejects an alias for two tables or two event types, and lists all other reasons', () => {
+  it('lists the reasons for each of two tables that an alias merges', () => {
     const Row = t.strict({ id: t.string });
     const before = {
       tables: { a: table(Row, { primaryKey: 'id' }), b: table(Row, { primaryKey: 'id' }) },
@@ -212,8 +212,6 @@ describe('checkCompatibility', () => {
     expect(checkCompatibility(before, newer)).toEqual([
       expect.stringContaining('a: row.extra'),
       expect.stringContaining('b: row.extra'),
-      'c: replaces a and b, but can only replace one of them',
-      'event C: replaces A and B, but can only replace one of them',
     ]);
     expect(checkCompatibility({ tables: { a: before.tables.a } }, { tables: newer.tables })).toHaveLength(1);
   });

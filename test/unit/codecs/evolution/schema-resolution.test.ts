@@ -36,13 +36,15 @@ describe('reading rows with another codec', () => {
       'row.f.id: was written as string, which cannot be read as int',
       'row.f.n: was written as number, which cannot be read as int',
       'row.f.list.item: was written as string, which cannot be read as boolean',
-      'row.f.more: is required but missing in older rows: make it optional, or give it a default',
+      'row.f.more: is required but missing in the stored rows: make it optional, or give it a default in the option ' +
+        "`fields`: { 'f.more': { default: … } }",
     ]);
   });
 
   it('rejects a required field that was optional', () => {
     expect(problems(t.union([t.string, t.undefined]), t.string)).toEqual([
-      'row.f: is required but may be missing in older rows',
+      'row.f: is required but may be missing in the stored rows: give it a default in the option `fields`: ' +
+        '{ f: { default: … } }',
     ]);
     expect(() => readAs(t.union([t.string, t.undefined]), t.string, undefined)).toThrow(
       expect.objectContaining({ code: 'SchemaIncompatible' }),

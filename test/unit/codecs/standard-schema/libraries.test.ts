@@ -2,11 +2,13 @@ import { describe, expect, it } from 'vitest';
 
 import { avro } from '../../../../src/avro.js';
 import { definitionOf } from '../../../../src/codecs/definitions/table.js';
-import { SchemaResolution } from '../../../../src/codecs/evolution/schema-resolution.js';
+import { shapeIncompatibilities } from '../../../../src/codecs/evolution/schema-resolution.js';
 import { createStore, json, openStore, readSnapshot, valueCoder } from '../../../../src/index.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { itemOf, itemsOf, LIBRARIES, schemas, type Library } from '../../../support/schema-libraries.js';
 import { errorOf } from '../../../support/thrown-errors.js';
+import { allPositions, Position } from '../../../../src/codecs/history/position.js';
+import type { Shape } from '../../../../src/codecs/shapes/shape.js';
 
 const rows = [0, 1, 2, 3].map(itemOf);
 const tablesOf = (library: Library) => ({ items: itemsOf(schemas[library]) });
@@ -32,8 +34,13 @@ describe.each(LIBRARIES)('a table of %s', (library) => {
 
   it('has the shape of the io-ts table, in both directions and without loss', () => {
     const [own, other] = [library, 'ioTs' as const].map((one) => definitionOf('', tablesOf(one).items).shape);
-    expect(new SchemaResolution(own!, other!, true).faults(own!, other!, 'row')).toEqual([]);
-    expect(new SchemaResolution(other!, own!, true).faults(other!, own!, 'row')).toEqual([]);
+    const pathsOf = (shape: Shape) =>
+      allPositions(Position.ofRow(shape))
+        .map(({ path }) => path)
+        .sort();
+    expect(shapeIncompatibilities(own!, other!)).toEqual([]);
+    expect(shapeIncompatibilities(other!, own!)).toEqual([]);
+    expect(pathsOf(own!)).toEqual(pathsOf(other!));
     expect(JSON.stringify(own)).not.toContain('plain');
   });
 

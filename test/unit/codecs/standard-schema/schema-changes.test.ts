@@ -62,7 +62,8 @@ describe.each(Object.entries(libraries))('a changed schema of %s', (_, { fields,
     expect(code).toBe('SchemaIncompatible');
     expect(reasons).toEqual([
       'items: row.at: was written as date, which cannot be read as string',
-      'items: row.city: is required but missing in older rows: make it optional, or give it a default',
+      'items: row.city: is required but missing in the stored rows: make it optional, or give it a default in the ' +
+        'option `fields`: { city: { default: … } }',
     ]);
     expect(checkCompatibility({ tables: old }, { tables })).toEqual(reasons);
   });

@@ -173,11 +173,11 @@ describe('a projection whose dependencies have changed', () => {
     expect([store.head, store.asOf(1).result.get('x')?.n]).toEqual([2, 5]);
   });
 
-  it('is rebuilt for another default of a field', async () => {
+  it('folds old rows with the first default of a field, whatever a later release says', async () => {
     const log = await writtenLog({ ...base, projections: [] });
     for (const fee of [1, 3]) {
       await using store = await openStore({ ...withDefault(fee), log });
-      expect(rowsOf(store)).toMatchObject([{ n: 2 * fee }]);
+      expect(rowsOf(store)).toMatchObject([{ n: 2 }]);
     }
   });
 

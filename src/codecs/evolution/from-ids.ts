@@ -1,0 +1,268 @@
+import { show } from '../../platform/errors.js';
+import { ValueError } from '../bytes/value-error.js';
+import type { Row } from '../definitions/index-definition.js';
+import type { PlacedDefinition } from '../history/placed-definition.js';
+import type { Position } from '../history/position.js';
+import { findIdentity, type Identity } from '../history/schema-history.js';
+import { dereference } from '../shapes/named-shapes.js';
+import type { FieldShape, RecordShape, Shape, UnionShape } from '../shapes/shape.js';
+import { matchesShape } from '../shapes/union-branch.js';
+import { cloneData, getOwn, isPlainObject, plainObjectClass, setOwn, toSmallInteger } from '../values/plain-data.js';
+import { plainFromJson } from '../values/plain-json.js';
+import { isOmitted, type UnknownValue } from './unknown-values.js';
+
+export interface FromIdsOptions {
+  /** Only drops of releases before this one apply. Default: all. */
+  readonly dropsBefore?: number;
+  /** True to leave a value as it is if it does not fit, instead of throwing. */
+  readonly isLenient?: boolean;
+  /** True to throw for a field that no definition of this version has had, instead of keeping it. */
+  readonly refusesForeignFields?: boolean;
+}
+
+/** A row under the names of a definition, and the values that the definition lacks. */
+export interface ConvertedRow {
+  readonly row: Row;
+  readonly unknown: readonly UnknownValue[];
+}
+
+/** @throws a `ValueError` `SchemaIncompatible` for a row that does not fit */
+export type FromIds = (row: Row) => ConvertedRow;
+
+/** The second half of a conversion: from a row whose fields are named by ids to one of a definition. */
+export function fromIds(reader: PlacedDefinition, options: FromIdsOptions = {}): FromIds {
+  const convert = new Converters(reader, options).of(reader.row, reader.root);
+  return (value) => {
+    const run: Run = { path: [], unknown: [], isLenient: options.isLenient === true, misfit: undefined };
+    const row = convert(value, run);
+    if (row !== MISFIT) return { row: row as Row, unknown: run.unknown };
+    if (run.isLenient) return { row: value, unknown: [] };
+    const error = new ValueError('SchemaIncompatible', run.misfit!.describe());
+    error.path.push(...run.misfit!.path);
+    throw error;
+  };
+}
+
+/** Returned for a value that does not fit. Unions try their branches, for which exceptions would be too slow. */
+const MISFIT = Symbol('misfit');
+
+/** The state of the conversion of one row. */
+interface Run {
+  readonly path: (string | number)[];
+  unknown: UnknownValue[];
+  isLenient: boolean;
+  misfit: { readonly path: Run['path']; readonly describe: () => string } | undefined;
+}
+
+type Convert = (value: unknown, run: Run) => unknown;
+
+interface FieldPlan extends FieldShape {
+  readonly ids: readonly string[];
+  readonly convert: Convert;
+  /** The ids of the field whose value it gets if it has none. */
+  readonly copied: readonly string[];
+  /** The defaults to try after that, as JSON. */
+  readonly defaults: readonly string[];
+  /** True if the rows of the reader say by themselves that the field was left out on purpose. */
+  readonly keepsOmitted: boolean;
+}
+
+class Converters {
+  readonly #reader: PlacedDefinition;
+  readonly #options: FromIdsOptions;
+  readonly #records = new Map<Position, Map<RecordShape, Convert>>();
+
+  constructor(reader: PlacedDefinition, options: FromIdsOptions) {
+    this.#reader = reader;
+    this.#options = options;
+  }
+
+  /** Compiles it when it is first called, since a type can be recursive. */
+  of(shape: Shape, position: Position): Convert {
+    let convert: Convert | undefined;
+    return (value, run) => (convert ??= this.#compile(shape, position))(value, run);
+  }
+
+  #compile(given: Shape, position: Position): Convert {
+    const shape = dereference(given, position.names);
+    switch (shape.kind) {
+      case 'record':
+        return this.#recordAt(shape, position.ownerOf(shape));
+      case 'union':
+        return this.#union(shape, position);
+      case 'map':
+        return mapOf(this.of(shape.item, position));
+      case 'list': {
+        const item = this.of(shape.item, position);
+        return listOf(() => item);
+      }
+      case 'tuple': {
+        const items = shape.items.map((item) => this.of(item, position));
+        return listOf((i) => items[i]!, items.length);
+      }
+      case 'plain':
+        return withoutOmitted;
+      default:
+        return (value, run) => (matchesShape(shape, value, position.names) ? value : widened(shape, value, run));
+    }
+  }
+
+  #recordAt(record: RecordShape, owner: Position): Convert {
+    const known = this.#records.get(owner) ?? new Map<RecordShape, Convert>();
+    this.#records.set(owner, known);
+    if (!known.has(record)) known.set(record, this.#record(record, owner));
+    return known.get(record)!;
+  }
+
+  #record(record: RecordShape, owner: Position): Convert {
+    const siblings = this.#reader.identityAt(owner)?.fields;
+    const fields = record.fields.map((field) => this.#plan(field, owner.fields.get(field.name)!));
+    const defined = new Set(fields.flatMap(({ ids }) => ids));
+    const tags = fields.filter(({ shape }) => dereference(shape, owner.names).kind === 'enum');
+    const Plain = plainObjectClass();
+    return (value, run) => {
+      if (!isPlainObject(value)) return misfit(value, run);
+      // Most wrong branches of a union fail here, before anything is converted in vain.
+      for (const tag of tags) if (!fitsTag(tag, value, run)) return MISFIT;
+      const object = new Plain();
+      for (const field of fields) {
+        const item = convertField(field, value, run);
+        if (item === MISFIT) return MISFIT;
+        if (item !== undefined) setOwn(object, field.name, item);
+      }
+      for (const id in value) if (!defined.has(id) && !this.#keep(id, value[id], siblings, run)) return MISFIT;
+      return object;
+    };
+  }
+
+  #plan(field: FieldShape, position: Position): FieldPlan {
+    const reader = this.#reader;
+    const own = reader.defaultAt(position);
+    // The release of a migration step may have kept the default of one that was never recorded.
+    const others = field.optional || this.#options.isLenient !== true ? [] : reader.identityAt(position)?.defaults;
+    const values = [own, ...(others ?? [])].flatMap((one) => one?.value ?? []);
+    return {
+      ...field,
+      ids: reader.idsAt(position),
+      convert: this.of(field.shape, position),
+      copied: reader.copiedIdsAt(position),
+      defaults: values,
+      keepsOmitted: field.optional && reader.omitsOnPurpose(position),
+    };
+  }
+
+  /** Keeps the value of a field that the reader lacks, unless it is dropped. Returns false if it is refused. */
+  #keep(id: string, value: unknown, siblings: readonly Identity[] | undefined, run: Run): boolean {
+    const { dropsBefore = Infinity, refusesForeignFields = false } = this.#options;
+    if (value === undefined) return true;
+    const identity = findIdentity(siblings, id);
+    if (refusesForeignFields && (identity?.version ?? 0) < this.#reader.version) {
+      run.misfit = { path: [...run.path, id], describe: () => 'is not a field of the definition' };
+      return false;
+    }
+    if ((identity?.dropped ?? Infinity) >= dropsBefore) run.unknown.push({ path: [...run.path], id, value });
+    return true;
+  }
+
+  /** Prefers a branch that has the value as it is, and then the one that lacks the fewest of its fields. */
+  #union({ branches }: UnionShape, position: Position): Convert {
+    const converts = branches.map((branch) => this.of(branch, position));
+    const kinds = branches.map((branch) => dereference(branch, position.names).kind);
+    const scalars = branches.filter((_, i) => !['record', 'map', 'list', 'tuple'].includes(kinds[i]!));
+    return (value, run) => {
+      if (scalars.some((branch) => matchesShape(branch, value, position.names))) return value;
+      let best: { readonly value: unknown; readonly unknown: readonly UnknownValue[] } | undefined;
+      let deepest: Run['misfit'];
+      for (const convert of converts) {
+        const attempt: Run = { path: run.path, unknown: [], isLenient: false, misfit: undefined };
+        const result = convert(value, attempt);
+        if (result !== MISFIT && attempt.unknown.length < (best?.unknown.length ?? Infinity))
+          best = { value: result, unknown: attempt.unknown };
+        if (best?.unknown.length === 0) break;
+        if ((attempt.misfit?.path.length ?? -1) > (deepest?.path.length ?? -1)) deepest = attempt.misfit;
+      }
+      if (best === undefined) run.misfit = deepest;
+      for (const one of best?.unknown ?? []) run.unknown.push(one);
+      return best === undefined ? MISFIT : best.value;
+    };
+  }
+}
+
+function valueOf(object: Row, ids: readonly string[]): unknown {
+  for (const id of ids) {
+    const value = getOwn(object, id);
+    if (value !== undefined) return value;
+  }
+  return undefined;
+}
+
+function fitsTag({ name, ids, convert }: FieldPlan, object: Row, run: Run): boolean {
+  const value = valueOf(object, ids);
+  return value === undefined || isOmitted(value) || convertAt(name, value, convert, run) !== MISFIT;
+}
+
+function convertField(field: FieldPlan, object: Row, run: Run): unknown {
+  const { name, ids, convert, optional } = field;
+  const value = valueOf(object, ids);
+  if (value !== undefined && !isOmitted(value)) return convertAt(name, value, convert, run);
+  if (value !== undefined) {
+    if (!field.keepsOmitted) run.unknown.push({ path: [...run.path], id: ids[0]!, value, shownAs: name });
+    if (optional) return undefined;
+  }
+  const copied = valueOf(object, field.copied);
+  if (copied !== undefined && !isOmitted(copied)) return convertAt(name, cloneData(copied), convert, run);
+  for (const text of field.defaults) {
+    const converted = convertAt(name, plainFromJson(JSON.parse(text)), convert, run);
+    if (converted !== MISFIT) return converted;
+  }
+  if (optional || run.isLenient) return undefined;
+  run.misfit = { path: [...run.path, name], describe: () => 'is missing, but required here' };
+  return MISFIT;
+}
+
+function convertAt(step: string | number, value: unknown, convert: Convert, run: Run): unknown {
+  run.path.push(step);
+  const converted = convert(value, run);
+  run.path.pop();
+  return converted === MISFIT && run.isLenient ? value : converted;
+}
+
+function listOf(convertOf: (index: number) => Convert, length?: number): Convert {
+  return (value, run) => {
+    if (!Array.isArray(value) || value.length !== (length ?? value.length)) return misfit(value, run);
+    const items = value.map((item, i) => convertAt(i, item, convertOf(i), run));
+    return items.includes(MISFIT) ? MISFIT : items;
+  };
+}
+
+function mapOf(convert: Convert): Convert {
+  return (value, run) => {
+    if (!isPlainObject(value)) return misfit(value, run);
+    const map: Record<string, unknown> = {};
+    for (const [name, item] of Object.entries(value)) {
+      const converted = convertAt(name, item, convert, run);
+      if (converted === MISFIT) return MISFIT;
+      setOwn(map, name, converted);
+    }
+    return map;
+  };
+}
+
+/** Converts between integers and bigints. */
+function widened({ kind }: Shape, value: unknown, run: Run): unknown {
+  if (kind === 'bigint' && Number.isInteger(value)) return BigInt(value as number);
+  const isSmall = typeof value === 'bigint' && Number.isSafeInteger(Number(value));
+  return isSmall && (kind === 'int' || kind === 'number') ? toSmallInteger(Number(value)) : misfit(value, run);
+}
+
+function withoutOmitted(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutOmitted);
+  if (!isPlainObject(value)) return value;
+  const entries = Object.entries(value).filter(([, item]) => !isOmitted(item));
+  return Object.fromEntries(entries.map(([name, item]) => [name, withoutOmitted(item)]));
+}
+
+function misfit(value: unknown, run: Run): typeof MISFIT {
+  run.misfit = { path: [...run.path], describe: () => `is ${show(value)}, which the definition here does not allow` };
+  return MISFIT;
+}

@@ -1,0 +1,103 @@
+import { MemoirError } from '../../platform/errors.js';
+import type { PlacedDefinition } from '../history/placed-definition.js';
+import type { Position } from '../history/position.js';
+import type { RowSchema, TableSchema } from '../schema/store-schema.js';
+import type { CurrentRowSchema, CurrentTableSchema } from './current-schema.js';
+import type { SchemaMapping } from './schema-mapping.js';
+import { shapeIncompatibilities, type FieldMatcher } from './schema-resolution.js';
+import { hasUnknownField } from './unknown-fields.js';
+
+/** All reasons why data of the stored schema cannot be read under the current one; empty if they may be. */
+export function schemaIncompatibilities(mapping: SchemaMapping): readonly string[] {
+  const { tables, events = [] } = mapping.written;
+  const inTables = tables.flatMap((table) => {
+    const now = mapping.tableOf(table.name);
+    if (now === undefined || now.isDerived === true) return [];
+    return tableFaults(mapping, table, now).map((fault) => `${table.name}: ${fault}`);
+  });
+  const inEvents = events.flatMap((event) => {
+    const now = mapping.eventOf(event.name);
+    return now === undefined ? [] : rowFaults(mapping, event, now).map((fault) => `event ${event.name}: ${fault}`);
+  });
+  return [...inTables, ...inEvents];
+}
+
+/** @param what names the stored data @throws `SchemaIncompatible` with all reasons */
+export function checkReadable(mapping: SchemaMapping, what: string): void {
+  const reasons = schemaIncompatibilities(mapping);
+  if (reasons.length === 0) return;
+  const { tables, events = [] } = mapping.written;
+  const isTooOld =
+    tables.some(({ name, version }) => version > (mapping.tableOf(name)?.version ?? Infinity)) ||
+    events.some(({ name, version }) => version > (mapping.eventOf(name)?.version ?? Infinity));
+  const message = isTooOld
+    ? `this release is older than ${what}, and cannot read it: ${reasons.join('; ')}. Deploy a release with the ` +
+      'newer `migrate` steps, or restore a backup from before them'
+    : `${what} cannot be read under these definitions: ${reasons.join('; ')}. Change them, or use \`migrate\`. If ` +
+      'the data are from a newer release, deploy that one again';
+  throw new MemoirError('SchemaIncompatible', message, { reasons, ...(isTooOld && { reason: 'ReleaseTooOld' }) });
+}
+
+/** True if a table of a projection was written with rows that its definition cannot read. */
+export function isOutdated(mapping: SchemaMapping, written: TableSchema, now: CurrentTableSchema): boolean {
+  return now.isDerived === true && tableFaults(mapping, written, now).length > 0;
+}
+
+/** True if data of the stored schema contain a table that is defined now. */
+export function canReadTable(mapping: SchemaMapping, name: string): boolean {
+  return mapping.written.tables.some((table) => {
+    const now = mapping.tableOf(table.name);
+    return now?.name === name && !isOutdated(mapping, table, now);
+  });
+}
+
+function tableFaults(mapping: SchemaMapping, written: TableSchema, now: CurrentTableSchema): readonly string[] {
+  const faults = rowFaults(mapping, written, now);
+  if (written.version !== now.version) return faults;
+  const writer = mapping.asWritten(written);
+  const reader = mapping.asDefined(now);
+  const isSameField = (name: string, i: number): boolean => {
+    const stored = writer.root.fields.get(written.primaryKey[i]!);
+    return stored !== undefined && sourceIds(reader, reader.root.fields.get(name)!).includes(writer.idAt(stored));
+  };
+  if (written.primaryKey.length === now.primaryKey.length && now.primaryKey.every(isSameField)) return faults;
+  return [
+    `the primary key changed from (${written.primaryKey.join(', ')}) to (${now.primaryKey.join(', ')})`,
+    ...faults,
+  ];
+}
+
+function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSchema): readonly string[] {
+  if (written.version > now.version)
+    return [`was written by version ${written.version} of the definition, which is newer than version ${now.version}`];
+  // The result of migration steps is checked row by row.
+  if (written.version < now.version) return [];
+  const writer = mapping.asWritten(written);
+  const reader = mapping.asDefined(now);
+  // So are rows that a later definition has written, and those whose type does not say what they have.
+  const isCheckedByRow = writer.release >= reader.release || hasUnknownField(written.row);
+  if (isCheckedByRow && (now as CurrentTableSchema).isDerived !== true) return [];
+  const matcher = matcherAt({ writer, reader }, writer.root, reader.root);
+  return shapeIncompatibilities(written.row, now.row, 'primaryKey' in now ? 'row' : 'data', matcher);
+}
+
+/** Matches fields by their identities. */
+function matcherAt(sides: Record<'writer' | 'reader', PlacedDefinition>, outer: Position, own: Position): FieldMatcher {
+  const { writer, reader } = sides;
+  return (field, from, to) => {
+    const stored = outer.ownerOf(from).fields;
+    const position = own.ownerOf(to).fields.get(field.name)!;
+    const withId = (id: string) => from.fields.find(({ name }) => writer.idAt(stored.get(name)!) === id);
+    const written = sourceIds(reader, position).map(withId).find(Boolean);
+    return {
+      written,
+      hasDefault: reader.defaultAt(position)?.value !== undefined,
+      inner: written === undefined ? undefined : matcherAt(sides, stored.get(written.name)!, position),
+    };
+  };
+}
+
+/** The ids from which a field gets its value. */
+function sourceIds(reader: PlacedDefinition, position: Position): readonly string[] {
+  return [...reader.idsAt(position), ...reader.copiedIdsAt(position)];
+}

@@ -1,0 +1,56 @@
+import { getOwn, isPlainObject } from '../values/plain-data.js';
+import { plainToJson } from '../values/plain-json.js';
+
+/** The item is gone. */
+const REMOVED = -1;
+/** The item is gone, or it has become one of the new ones. */
+export const AMBIGUOUS = -2;
+
+/**
+ * For each item of a list, its index in a changed list. An item is recognised if it is unchanged, or else by its field
+ * `id` or its first field, if no other item that is left has the same value there.
+ */
+export function matchItems(before: readonly unknown[], after: readonly unknown[]): readonly number[] {
+  const matches: number[] = before.map(() => REMOVED);
+  const old = new Set(before.keys());
+  const added = new Set(after.keys());
+  const pair = (keyOf: (item: unknown) => string, mustBeUnique: boolean): void => {
+    const targets = groupBy(added, (i) => keyOf(after[i]));
+    for (const [key, sources] of groupBy(old, (i) => keyOf(before[i]))) {
+      const found = targets.get(key) ?? [];
+      if (mustBeUnique && (sources.length > 1 || found.length > 1)) continue;
+      for (const [i, source] of sources.slice(0, found.length).entries()) {
+        matches[source] = found[i]!;
+        old.delete(source);
+        added.delete(found[i]!);
+      }
+    }
+  };
+  pair(plainToJson, false);
+  pair(identifyingText, true);
+  const addedKeys = new Set(Array.from(added, (i) => identifyingText(after[i])));
+  for (const i of old) {
+    const isCertain = added.size === 0 || (hasId(before[i]) && !addedKeys.has(identifyingText(before[i])));
+    if (!isCertain) matches[i] = AMBIGUOUS;
+  }
+  return matches;
+}
+
+function hasId(item: unknown): boolean {
+  return isPlainObject(item) && getOwn(item, 'id') !== undefined;
+}
+
+/** Items that are no objects, such as lists in a list, all have the same. */
+function identifyingText(item: unknown): string {
+  return isPlainObject(item) ? plainToJson(getOwn(item, 'id') ?? Object.values(item)[0] ?? null) : '';
+}
+
+function groupBy(indexes: Iterable<number>, keyOf: (index: number) => string): ReadonlyMap<string, readonly number[]> {
+  const groups = new Map<string, number[]>();
+  for (const index of indexes) {
+    const key = keyOf(index);
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key)!.push(index);
+  }
+  return groups;
+}

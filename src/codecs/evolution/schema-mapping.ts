@@ -1,0 +1,101 @@
+import { addRelease, inferHistory } from '../history/add-release.js';
+import { PlacedDefinition, rootIdentityOf, rootIdOf } from '../history/placed-definition.js';
+import {
+  findIdentity,
+  hasName,
+  type Kind,
+  type RootIdentity,
+  type SchemaHistory,
+  type SchemaRecord,
+} from '../history/schema-history.js';
+import type { RowSchema, StoreSchema, TableSchema } from '../schema/store-schema.js';
+import type { CurrentRowSchema, CurrentSchema, CurrentTableSchema } from './current-schema.js';
+
+/** By stored schema. */
+const mappings = new WeakMap<StoreSchema, { today: CurrentSchema; version: number; mapping: SchemaMapping }>();
+
+/** How the tables and event types of stored data correspond to those that are defined now. */
+export class SchemaMapping {
+  readonly written: StoreSchema;
+  readonly today: CurrentSchema;
+  readonly history: SchemaHistory;
+  readonly #ofWriter: SchemaRecord;
+  readonly #ofReader: SchemaRecord;
+  readonly #defined = new Map<RootIdentity | undefined, CurrentRowSchema>();
+
+  private constructor(written: StoreSchema, today: CurrentSchema) {
+    this.written = written;
+    this.today = today;
+    // Without a history of its own, a reader knows two releases: the writer and itself.
+    this.#ofReader = today.releases?.of(today) ?? addRelease(inferHistory([written]), today);
+    this.history = this.#ofReader.history;
+    this.#ofWriter = { history: this.history, ids: written.record?.ids ?? {} };
+    for (const kind of ['tables', 'events'] as const)
+      for (const one of today[kind] ?? []) this.#defined.set(rootIdentityOf(one.name, kind, this.#ofReader), one);
+  }
+
+  /** @throws `SchemaIncompatible` if the data have a history with which this release cannot go on */
+  static of(written: StoreSchema, today: CurrentSchema): SchemaMapping {
+    today.releases?.learn(written);
+    const version = today.releases?.version ?? 0;
+    const known = mappings.get(written);
+    if (known?.today === today && known.version === version) return known.mapping;
+    const mapping = new SchemaMapping(written, today);
+    mappings.set(written, { today, version, mapping });
+    return mapping;
+  }
+
+  /** The table that has the rows of a stored one now. */
+  tableOf(stored: string): CurrentTableSchema | undefined {
+    return this.#defined.get(this.identityOf('tables', stored)) as CurrentTableSchema | undefined;
+  }
+
+  eventOf(stored: string): CurrentRowSchema | undefined {
+    return this.#defined.get(this.identityOf('events', stored));
+  }
+
+  /** The event type with an id. */
+  eventWithId(id: string): CurrentRowSchema | undefined {
+    return this.#defined.get(findIdentity(this.history.events, id));
+  }
+
+  /** True if migration steps may convert stored events, in batches or in rows. */
+  get hasEventSteps(): boolean {
+    const stored = new Map(this.written.events?.map(({ name, version }) => [this.eventOf(name), version]));
+    // Rows can have events of a type that their writer did not define.
+    const unknown = this.written.tables.some(({ name }) => name.startsWith('memoir.')) ? 1 : Infinity;
+    return this.today.events?.some((now) => (stored.get(now) ?? unknown) < now.version) === true;
+  }
+
+  identityOf(kind: Kind, stored: string): RootIdentity | undefined {
+    return rootIdentityOf(stored, kind, this.#ofWriter);
+  }
+
+  isDropped(kind: Kind, stored: string): boolean {
+    return this.identityOf(kind, stored)?.dropped !== undefined;
+  }
+
+  storedId(kind: Kind, stored: string): string {
+    return rootIdOf(stored, kind, this.#ofWriter.ids);
+  }
+
+  /** A name for something that is kept without a definition. It differs from all names that are defined. */
+  spareName(kind: Kind, id: string): string {
+    const own = findIdentity(this.history[kind], id);
+    return this.history[kind].some((other) => other !== own && hasName(other, id)) && !id.includes('#')
+      ? `${id}#1`
+      : id;
+  }
+
+  asWritten(stored: RowSchema | TableSchema): PlacedDefinition {
+    return PlacedDefinition.of(stored, kindOf(stored), this.#ofWriter);
+  }
+
+  asDefined(now: RowSchema | TableSchema): PlacedDefinition {
+    return PlacedDefinition.of(now, kindOf(now), this.#ofReader);
+  }
+}
+
+function kindOf(definition: RowSchema | TableSchema): Kind {
+  return 'primaryKey' in definition ? 'tables' : 'events';
+}

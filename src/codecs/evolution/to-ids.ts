@@ -1,0 +1,57 @@
+import type { Row } from '../definitions/index-definition.js';
+import type { PlacedDefinition } from '../history/placed-definition.js';
+import type { Position } from '../history/position.js';
+import { dereference } from '../shapes/named-shapes.js';
+import type { RecordShape, Shape } from '../shapes/shape.js';
+import { matchesShape } from '../shapes/union-branch.js';
+import { cloneData, getOwn, isPlainObject, setOwn } from '../values/plain-data.js';
+import { isOmitted, objectAt, OMITTED, type UnknownValue } from './unknown-values.js';
+
+/** Returns a row with ids in place of its names, and with its unknown values in their places. It changes neither. */
+export type ToIds = (row: Row, unknown: readonly UnknownValue[]) => Row;
+
+/** The first half of a conversion. Most rows need none: their names are their ids. */
+export function toIds(writer: PlacedDefinition): ToIds {
+  const omittable = new Set(writer.optionalWithDefault.filter((position) => writer.omitsOnPurpose(position)));
+  const isTrivial = omittable.size === 0 && Object.keys(writer.ids).every((path) => path === '');
+  const { names } = writer.root;
+
+  /** Changes a value in place. It need not fit the shape: it may be the result of a migration step. */
+  function visit(value: unknown, given: Shape, position: Position): void {
+    if (typeof value !== 'object' || value === null) return;
+    const shape = dereference(given, names);
+    if (shape.kind === 'record' && isPlainObject(value)) visitFields(value, shape, position.ownerOf(shape));
+    else if (shape.kind === 'list' || shape.kind === 'map')
+      for (const item of Object.values(value)) visit(item, shape.item, position);
+    else if (shape.kind === 'tuple' && Array.isArray(value))
+      for (const [i, item] of shape.items.entries()) visit(value[i], item, position);
+    else if (shape.kind === 'union') {
+      const branch = shape.branches.find((one) => matchesShape(one, value, names));
+      if (branch !== undefined) visit(value, branch, position);
+    }
+  }
+
+  function visitFields(object: Record<string, unknown>, record: RecordShape, owner: Position): void {
+    for (const { name, shape } of record.fields) {
+      const position = owner.fields.get(name)!;
+      const value = getOwn(object, name);
+      const id = writer.idAt(position);
+      visit(value, shape, position);
+      if (id !== name) Reflect.deleteProperty(object, name);
+      if (value !== undefined) setOwn(object, id, value);
+      else if (omittable.has(position)) setOwn(object, id, OMITTED);
+    }
+  }
+
+  return (row, unknown) => {
+    if (isTrivial && unknown.length === 0) return row;
+    const copy = cloneData(row);
+    const objects = unknown.map(({ path }) => objectAt(copy, path));
+    if (!isTrivial) visit(copy, writer.row, writer.root);
+    for (const [i, { id, value }] of unknown.entries()) {
+      const object = objects[i];
+      if (object !== undefined && (isOmitted(value) || getOwn(object, id) === undefined)) setOwn(object, id, value);
+    }
+    return copy;
+  };
+}

@@ -1,0 +1,228 @@
+import { MemoirError } from '../../platform/errors.js';
+import type { RowSchema, StoreSchema, TableSchema } from '../schema/store-schema.js';
+import { shapeToJson } from '../shapes/shape-json.js';
+import type { Shape } from '../shapes/shape.js';
+import { plainToJson } from '../values/plain-json.js';
+import { claimNames, type Claim } from './claim-names.js';
+import { definedPart, definitionDigest, digestOf, schemaDigest } from './digests.js';
+import { dropNames, type Drop } from './drop-names.js';
+import { notesOf, type Notes } from './field-notes.js';
+import { allPositions, Position } from './position.js';
+import {
+  emptyHistory,
+  hasName,
+  idsOf,
+  type Identity,
+  type Ids,
+  type Kind,
+  type RecordedVersion,
+  type Release,
+  type RootIdentity,
+  type SchemaHistory,
+  type SchemaRecord,
+} from './schema-history.js';
+
+type Definition = (RowSchema | TableSchema) & { readonly aliases?: readonly string[] };
+
+/** What a release of a program defines. */
+export interface Definitions extends StoreSchema {
+  readonly tables: readonly (TableSchema & Definition)[];
+  readonly events: readonly Definition[] | undefined;
+  readonly drop?: Drop | undefined;
+  /** The name of the effect and the event type of each handler. */
+  readonly handlers?: readonly (readonly [effect: string, event: string])[] | undefined;
+}
+
+/** A history with a release in it. */
+export interface RecordedRelease extends SchemaRecord {
+  /** The first release with the same tables and event types. */
+  readonly firstWithSchema: number;
+  /** The first one that has the same options, too. */
+  readonly release: number;
+}
+
+/**
+ * Adds a release to a copy of a history. One that is there already changes nothing, unless it defines a name that has
+ * been dropped since.
+ *
+ * @param isIncomplete true if the log has files whose schemas the history may lack
+ * @throws `SchemaIncompatible` if a later release has merged two names that this one defines
+ */
+export function addRelease(before: SchemaHistory, definitions: Definitions, isIncomplete = false): RecordedRelease {
+  const schema = schemaDigest(definitions);
+  const options = optionsDigest(definitions);
+  const isSame = (one: Release): boolean => one.schema === schema && one.options === options;
+  const known = before.releases.findLast(isSame);
+  const { drop = [] } = definitions;
+  // A release that returns to an old schema, and drops what came after it, means the newest use of each name.
+  const recorded = known ?? (drop.length > 0 ? undefined : before.releases.findLast((one) => one.schema === schema));
+  const recorder = new ReleaseRecorder(JSON.parse(JSON.stringify(before)) as SchemaHistory, recorded);
+  const { ids, handlers } = recorder.record(definitions);
+  const isUnchanged = known !== undefined && JSON.stringify(ids) === JSON.stringify(known.ids ?? {});
+  const history = isUnchanged ? before : recorder.history;
+  if (!isUnchanged) {
+    history.releases.push({
+      schema,
+      ...(options !== undefined && { options }),
+      ...(Object.keys(ids).length > 0 && { ids }),
+      ...(handlers.length > 0 && { handlers }),
+    });
+  }
+  if (known === undefined) dropNames(drop, { history, defined: recorder.defined, isIncomplete });
+  const firstWithSchema = history.releases.findIndex((one) => one.schema === schema);
+  return { history, ids, firstWithSchema, release: history.releases.findIndex(isSame) };
+}
+
+/** The history of a log as far as its schemas tell it, oldest first. It goes on from the longest one that they have. */
+export function inferHistory(schemas: readonly StoreSchema[]): SchemaHistory {
+  const recorded = schemas.flatMap(({ record }) => record?.history ?? []);
+  let history = recorded.sort((a, b) => a.releases.length - b.releases.length).at(-1) ?? emptyHistory();
+  for (const { tables, events, record } of schemas) {
+    const digest = schemaDigest({ tables, events });
+    if (record === undefined && !history.releases.some(({ schema }) => schema === digest))
+      ({ history } = addRelease(history, { tables: tables.map(stored), events: events?.map(stored) }));
+  }
+  return history;
+}
+
+/** Without the aliases and defaults that a definition may have. */
+function stored<D extends RowSchema>(definition: D): D {
+  return { ...definition, aliases: [], row: storedShape(definition.row) };
+}
+
+function storedShape(row: Shape): Shape {
+  return JSON.parse(shapeToJson(row)) as Shape;
+}
+
+function optionsDigest({ tables, events = [], drop = [], handlers = [] }: Definitions): string | undefined {
+  const options = [...tables, ...events].flatMap(({ name, aliases = [], row }) => [
+    ...aliases.map((alias) => [name, alias]),
+    ...Array.from(notesOf(row, name), ([path, notes]) => [name + path, notes.aliases ?? [], defaultText(notes)]),
+  ]);
+  const all = [...options, ...(drop === 'all' ? [true] : new Set(drop)), ...handlers];
+  const texts = all.map((one) => JSON.stringify(one)).sort();
+  return texts.length === 0 ? undefined : digestOf(texts.join());
+}
+
+function defaultText({ fallback }: Notes): string | undefined {
+  return fallback === undefined ? undefined : plainToJson(fallback);
+}
+
+/** Gives the names of a release their identities, as if it were the next one of a history. */
+class ReleaseRecorder {
+  readonly history: SchemaHistory;
+  readonly defined = new Set<Identity>();
+  readonly #recorded: Release | undefined;
+  readonly #release: number;
+
+  /** @param recorded a release with the same schema, whose names mean the same */
+  constructor(history: SchemaHistory, recorded: Release | undefined) {
+    this.history = history;
+    this.#recorded = recorded;
+    this.#release = history.releases.length;
+  }
+
+  record({ tables, events = [], handlers = [] }: Definitions): Required<Pick<Release, 'ids' | 'handlers'>> {
+    const all = [...this.#roots('tables', tables), ...this.#roots('events', events)];
+    const ids = Object.fromEntries(all.filter(([, own]) => Object.keys(own).length > 0));
+    return { ids, handlers: handlers.map(([effect, type]) => [effect, idsOf(ids, 'events', type)[''] ?? type]) };
+  }
+
+  #roots(kind: Kind, definitions: readonly Definition[]): (readonly [string, Ids])[] {
+    const { history } = this;
+    const recordedIds = (name: string): Ids | undefined => this.#recorded && idsOf(this.#recorded.ids, kind, name);
+    const create = (name: string): RootIdentity => ({ name, ids: [], version: 0, definitions: [], versions: [] });
+    const claims = claimNames(
+      { history, all: history[kind], create },
+      definitions.map(({ name, aliases = [] }) => ({ name, aliases, recordedId: idIn(recordedIds(name), '', name) })),
+    );
+    refuseMerged(claims, '');
+    return definitions.map((definition) => {
+      const { name } = definition;
+      return [`${kind}.${name}`, this.#definition(definition, claims.get(name)!, recordedIds(name))];
+    });
+  }
+
+  #definition(definition: Definition, root: Claim<RootIdentity>, recordedIds: Ids | undefined): Ids {
+    const { name, version, row } = definition;
+    const { history } = this;
+    const since = this.#sinceOf(definition, root.identity);
+    const recorded = this.#versionOf(definition, root.identity);
+    const notes = notesOf(row, name);
+    const ids: Record<string, string> = root.id === name ? {} : { '': root.id };
+    const [first, ...fields] = allPositions(Position.ofRow(row));
+    const identities = new Map<Position, Identity>([[first!, root.identity]]);
+    this.#define(root.identity, name, version);
+    for (const owner of new Set(fields.map(({ parent }) => parent!))) {
+      const all = (identities.get(owner)!.fields ??= []);
+      const defined = Array.from(owner.fields.values(), ({ name: field, path }) => {
+        return { name: field, aliases: notes.get(path)?.aliases ?? [], recordedId: idIn(recordedIds, path, field) };
+      });
+      const claims = claimNames({ history, all, create: (field) => ({ name: field, ids: [], version: 0 }) }, defined);
+      refuseMerged(claims, `${name}${owner.path}.`);
+      for (const [field, position] of owner.fields) {
+        const { identity, id, copy } = claims.get(field)!;
+        const isFirstInVersion = !all.some((one) => one.version >= version && hasName(one, field));
+        if (id !== field) ids[position.path] = id;
+        if (id !== field && isFirstInVersion) recorded.resultIds = { ...recorded.resultIds, [position.path]: id };
+        addDefault(identity, { version, since, copy, value: defaultText(notes.get(position.path) ?? {}) });
+        this.#define(identity, field, version);
+        identities.set(position, identity);
+      }
+    }
+    recorded.ids = ids;
+    return ids;
+  }
+
+  /** The first release with this definition. */
+  #sinceOf(definition: Definition, { definitions }: RootIdentity): number {
+    const digest = definitionDigest(definition);
+    const known = definitions.find(([one]) => one === digest);
+    if (known === undefined) definitions.push([digest, this.#release]);
+    return known?.[1] ?? this.#release;
+  }
+
+  /** Makes a definition the last one of its version. */
+  #versionOf(definition: Definition, { versions }: RootIdentity): RecordedVersion {
+    const { version } = definition;
+    const row = storedShape(definedPart(definition.row));
+    const key = 'primaryKey' in definition ? { primaryKey: definition.primaryKey, bare: definition.bare } : {};
+    const known = versions.find((one) => one.version === version);
+    if (known !== undefined) return Object.assign(known, { row }, key);
+    versions.push({ version, since: this.#release, resultIds: {}, ids: {}, row, ...key });
+    return versions.at(-1)!;
+  }
+
+  #define(identity: Identity, name: string, version: number): void {
+    identity.name = name;
+    identity.version = Math.max(identity.version, version);
+    this.defined.add(identity);
+  }
+}
+
+function idIn(ids: Ids | undefined, path: string, name: string): string | undefined {
+  return ids && (ids[path] ?? name);
+}
+
+/** The first default of a version stays. */
+function addDefault(
+  identity: Identity,
+  { copy, value, ...when }: { version: number; since: number; copy: string | undefined; value: string | undefined },
+): void {
+  if (copy === undefined && value === undefined) return;
+  if (identity.defaults?.some(({ version }) => version === when.version) === true) return;
+  const added = { ...when, ...(copy !== undefined && { copy }), ...(value !== undefined && { value }) };
+  (identity.defaults ??= []).push(added);
+}
+
+function refuseMerged(claims: ReadonlyMap<string, Claim<Identity>>, prefix: string): void {
+  const names = new Map<Identity, string>();
+  for (const [name, { identity }] of claims) {
+    const other = names.get(identity);
+    names.set(identity, name);
+    if (other === undefined) continue;
+    const reason = `${prefix}${other} and ${prefix}${name}: a newer release has merged them by an alias`;
+    const message = `this release is older than the data, and defines both ${reason}. Deploy that release again`;
+    throw new MemoirError('SchemaIncompatible', message, { reasons: [reason], reason: 'ReleaseTooOld' });
+  }
+}

@@ -1,0 +1,29 @@
+import { hash128 } from '../bytes/hash128.js';
+import { toHex } from '../bytes/hex.js';
+import { schemaText, type RowSchema, type StoreSchema } from '../schema/store-schema.js';
+import type { Shape } from '../shapes/shape.js';
+
+/** 64 bits tell the releases of one log apart. */
+export function digestOf(text: string): string {
+  return toHex(hash128(new TextEncoder().encode(text))).slice(0, 16);
+}
+
+/** A digest of the tables and event types that a release has defined. */
+export function schemaDigest({ tables, events = [] }: StoreSchema): string {
+  return digestOf([...tables, ...events].map((one) => `${one.name} ${definitionDigest(one)}`).join('\n'));
+}
+
+const digests = new WeakMap<Shape, string>();
+
+/** A digest of the rows of one of them, whatever it is called. */
+export function definitionDigest({ version, row }: RowSchema): string {
+  if (!digests.has(row))
+    digests.set(row, digestOf(schemaText({ tables: [], events: [{ name: '', version: 0, row: definedPart(row) }] })));
+  return `${version}.${digests.get(row)}`;
+}
+
+/** A stored shape without the fields that its writer has only kept. */
+export function definedPart(row: Shape): Shape {
+  if (row.kind === 'union') return { ...row, branches: row.branches.map(definedPart) };
+  return row.kind === 'record' ? { ...row, fields: row.fields.filter(({ isUnknown }) => isUnknown !== true) } : row;
+}

@@ -1,0 +1,59 @@
+import { findIdentity, hasName, type Identity, type SchemaHistory } from './schema-history.js';
+
+/** The option `drop`: paths of tables, event types and fields, or all tables and fields of tables. */
+export type Drop = readonly string[] | 'all';
+
+export interface DropParts {
+  /** Changed in place. Its newest release is the one that drops. */
+  readonly history: SchemaHistory;
+  /** What that release defines. It is not dropped. */
+  readonly defined: ReadonlySet<Identity>;
+  /** True if the log has files whose schemas the history may lack. */
+  readonly isIncomplete: boolean;
+}
+
+/** Ends the identities that a release drops. */
+export function dropNames(drop: Drop, parts: DropParts): void {
+  const { tables, events } = parts.history;
+  if (drop === 'all') return dropUndefined(tables, parts);
+  for (const path of drop) {
+    const isFound = [dropPath(path, tables, parts), dropPath(path, events, parts)].includes(true);
+    if (!isFound && parts.isIncomplete) dropUnseen(path, parts);
+  }
+}
+
+function dropUndefined(siblings: readonly Identity[], parts: DropParts): void {
+  for (const identity of siblings) {
+    if (parts.defined.has(identity)) dropUndefined(identity.fields ?? [], parts);
+    else end(identity, parts);
+  }
+}
+
+/** Returns false if nothing has this path. A name can contain dots. */
+function dropPath(path: string, siblings: readonly Identity[], parts: DropParts): boolean {
+  const named = (name: string): Identity | undefined =>
+    siblings.findLast((one) => one.dropped === undefined && hasName(one, name));
+  const whole = named(path);
+  if (whole !== undefined && !parts.defined.has(whole)) end(whole, parts);
+  if (whole !== undefined) return true;
+  return [...path.matchAll(/\./g)].some(({ index }) =>
+    dropPath(path.slice(index + 1), named(path.slice(0, index))?.fields ?? [], parts),
+  );
+}
+
+/** Drops a table, or a field of one, that only such files can have. */
+function dropUnseen(path: string, { history, defined }: DropParts): void {
+  const dropped = history.releases.length - 1;
+  const table = history.tables.find((one) => defined.has(one) && path.startsWith(`${one.name}.`));
+  const name = table === undefined ? path : path.slice(table.name.length + 1);
+  const identity = { name, ids: [name], version: 0, dropped };
+  if (findIdentity(table === undefined ? history.tables : table.fields, name) !== undefined) return;
+  if (table === undefined) history.tables.push({ ...identity, definitions: [], versions: [] });
+  else (table.fields ??= []).push(identity);
+}
+
+function end(identity: Identity, { history }: DropParts): void {
+  if (identity.dropped !== undefined) return;
+  identity.dropped = history.releases.length - 1;
+  history.needsIds = true;
+}

@@ -1,0 +1,44 @@
+import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import type { FieldShape, Shape } from '../shapes/shape.js';
+import { matchesShape } from '../shapes/union-branch.js';
+import { copyPlain } from '../values/plain-data.js';
+import { allPositions, Position } from './position.js';
+
+/** What the option `fields` says about a field. */
+export type Notes = Pick<FieldShape, 'aliases' | 'fallback'>;
+
+const known = new WeakMap<Shape, ReadonlyMap<string, Notes>>();
+
+/**
+ * The aliases and defaults of a definition, by the path of their position.
+ *
+ * @param what names the definition in errors
+ * @throws `DefinitionInvalid` for the options of a nested field, which `table` and `event` leave unchecked
+ */
+export function notesOf(row: Shape, what: string): ReadonlyMap<string, Notes> {
+  let notes = known.get(row);
+  if (notes === undefined) known.set(row, (notes = collectNotes(row, what)));
+  return notes;
+}
+
+function collectNotes(row: Shape, what: string): ReadonlyMap<string, Notes> {
+  const root = Position.ofRow(row);
+  const notes = new Map<string, Notes>();
+  for (const { path, definitions } of root.fields.values()) {
+    const { aliases, fallback, nested } = definitions[0]!;
+    if (aliases !== undefined || fallback !== undefined) notes.set(path, { ...(aliases && { aliases }), fallback });
+    for (const [name, given] of nested ?? []) {
+      const position = allPositions(root).find((one) => one.path === `.${name}`);
+      if (position === undefined) throw invalid(`${what}.fields.${name}`, 'is not a field of the rows');
+      const value = readDefault(given.fallback, position, `${what}.fields.${name}.default`);
+      notes.set(position.path, { ...given, fallback: value });
+    }
+  }
+  return notes;
+}
+
+function readDefault(given: unknown, { definitions, names }: Position, path: string): unknown {
+  if (given === undefined) return undefined;
+  if (definitions.some(({ shape }) => matchesShape(shape, given, names))) return copyPlain(given, 'DefinitionInvalid');
+  throw invalid(path, `must have the type of the field, got ${show(given)}`);
+}

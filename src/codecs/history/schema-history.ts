@@ -1,0 +1,115 @@
+// The history of a schema says which stored names mean the same thing. See ADR 035, and docs/format.md for its JSON.
+//
+// - Stored data refer to tables, event types and fields by id. An id is the name, unless the writer says otherwise.
+// - Among its siblings, an id belongs to one identity, for ever. One that the history lacks is an identity of its own.
+// - A history only grows: of two histories of one log, that with more releases is the newer one.
+
+import type { Shape } from '../shapes/shape.js';
+
+export interface SchemaHistory {
+  /** In the order in which they were first recorded. Other members refer to a release by its index here. */
+  releases: Release[];
+  tables: RootIdentity[];
+  events: RootIdentity[];
+  /** How often two identities were merged that had both been defined. */
+  merges: number;
+  /** True if the data cannot be read correctly by their names alone, because something was renamed or dropped. */
+  needsIds: boolean;
+}
+
+export interface Release {
+  /** A digest of its tables and event types. */
+  readonly schema: string;
+  /** A digest of its aliases, defaults, `drop` and effects; absent if it has none, or if they are not known. */
+  readonly options?: string;
+  readonly ids?: SchemaIds;
+  /** Its handlers, each as the name of the effect and the id of the event type. */
+  readonly handlers?: readonly (readonly [effect: string, event: string])[];
+}
+
+/** A table, an event type or a field, under all names that it has had. */
+export interface Identity {
+  /** Its name in the newest release that defines it. */
+  name: string;
+  /** Oldest first. If a row has values for several, the last one counts. */
+  ids: string[];
+  /** The highest version of its table or event type that has defined it; 0 if it was only ever mentioned. */
+  version: number;
+  /** The release that has dropped it. */
+  dropped?: number;
+  /** At most one for each version. */
+  defaults?: FieldDefault[];
+  fields?: Identity[];
+}
+
+/** What a field has in rows that were written without it. */
+export interface FieldDefault {
+  readonly version: number;
+  /** Rows of definitions from this release on lack the field on purpose. */
+  readonly since: number;
+  /** The id of a field whose value it gets. */
+  readonly copy?: string;
+  /** Otherwise, this value, as the JSON of plain data. */
+  readonly value?: string;
+}
+
+/** A table or an event type. */
+export interface RootIdentity extends Identity {
+  /** A digest of each definition that it has had, with the first release that had it. */
+  definitions: (readonly [digest: string, release: number])[];
+  versions: RecordedVersion[];
+}
+
+/** The definitions between two migration steps. */
+export interface RecordedVersion {
+  readonly version: number;
+  /** The first release with this version. */
+  readonly since: number;
+  /** The ids of the names in the result of the step to this version. */
+  resultIds: Ids;
+  /** The last definition. */
+  row: Shape;
+  ids: Ids;
+  primaryKey?: readonly string[];
+  bare?: boolean;
+}
+
+/** The ids of a definition that are not its names: its own under `''`, and those of fields under `.address.zip`. */
+export type Ids = Readonly<Record<string, string>>;
+
+/** The same for all definitions of a schema that have any, under `tables.<name>` and `events.<name>`. */
+export type SchemaIds = Readonly<Record<string, Ids>>;
+
+export type Kind = 'tables' | 'events';
+
+/** A history, and the place of one schema in it. */
+export interface SchemaRecord {
+  readonly history: SchemaHistory;
+  readonly ids: SchemaIds;
+}
+
+export function emptyHistory(): SchemaHistory {
+  return { releases: [], tables: [], events: [], merges: 0, needsIds: false };
+}
+
+export function idsOf(all: SchemaIds | undefined, kind: Kind, name: string): Ids {
+  return all?.[`${kind}.${name}`] ?? {};
+}
+
+export function findIdentity<I extends Identity>(siblings: readonly I[] | undefined, id: string): I | undefined {
+  return siblings?.find(({ ids }) => ids.includes(id));
+}
+
+/** The name that an id was made for: `level` for `level#2`. */
+export function nameOfId(id: string): string {
+  return id.replace(/#\d+$/, '');
+}
+
+export function hasName({ ids }: Identity, name: string): boolean {
+  return ids.some((id) => id === name || nameOfId(id) === name);
+}
+
+/** True if the first history is an earlier state of the second one. */
+export function precedes(older: SchemaHistory, newer: SchemaHistory): boolean {
+  return older.releases.every(({ schema }, i) => schema === newer.releases[i]?.schema);
+}

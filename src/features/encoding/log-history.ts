@@ -1,0 +1,86 @@
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
+import { readHead } from '../../codecs/bytes/avro-container.js';
+import { ByteReader } from '../../codecs/bytes/byte-reader.js';
+import type { Releases } from '../../codecs/history/releases.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { ByteLog, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
+import { schemaInNotes } from '../../log/format/schema-notes.js';
+import type { IndexableLog } from '../../log/indexed-log.js';
+
+type Log = ReadableLog & IndexableLog;
+
+/** Reads the history of the schema of a log, or infers it. Call it before anything of the log is decoded. */
+export async function loadHistory(releases: Releases | undefined, log: Log): Promise<void> {
+  if (releases === undefined) return;
+  try {
+    const newest = await newestSchema(log);
+    releases.start(newest === undefined ? [] : [newest]);
+    if (newest?.record !== undefined) return;
+    // If this release has written the log last, older schemas are not worth reading entries or a snapshot for.
+    const known = new Set(log.schemas?.().map(({ schema }) => schema.fingerprint));
+    if (newest !== undefined && releases.toStore() === undefined && known.size <= 1) return;
+    releases.start([...(await olderSchemas(log)), ...(newest === undefined ? [] : [newest])]);
+  } catch (error) {
+    throw toMemoirError(error, 'the header of a log file');
+  }
+}
+
+/**
+ * Records a release that the log does not know, unless it can only do that with a batch.
+ *
+ * @param isShared true if other processes can open the log before this one has written to it
+ */
+export async function recordRelease(log: ByteLog, schema: WrittenSchema, isShared: boolean): Promise<void> {
+  const newest = await log.newestSchema?.();
+  const stored = newest && schemaInNotes(newest.notes);
+  const { record } = schemaInNotes(schema.notes);
+  const isNew = (record?.history.releases.length ?? 0) > (stored?.record?.history.releases.length ?? 0);
+  const isOnly = stored === undefined && log.head === 0;
+  if (isOnly ? isShared : isNew) await log.recordSchema?.(schema);
+}
+
+async function newestSchema(log: ReadableLog): Promise<StoreSchema | undefined> {
+  if (log.newestSchema !== undefined) {
+    const newest = await log.newestSchema();
+    return newest && schemaInNotes(newest.notes);
+  }
+  // Such a log records a release with its first batch or snapshot.
+  const snapshot = await snapshotSchema(log);
+  if (snapshot?.offset !== log.head && log.floor <= log.head)
+    for await (const { schema } of log.read(log.head, log.head)) return schemaInNotes(schema.notes);
+  return snapshot?.schema;
+}
+
+/** Those that the present state was written with, and all that the log can tell without reading its entries. */
+async function olderSchemas(log: Log): Promise<readonly StoreSchema[]> {
+  const snapshot = await snapshotSchema(log);
+  const ranges = log.schemas?.() ?? (await schemasAfter(log, snapshot?.offset ?? 0));
+  const distinct = ranges.filter(({ schema }, i) => schema.fingerprint !== ranges[i - 1]?.schema.fingerprint);
+  const all = distinct.map(({ from, schema }) => ({ offset: from - 0.5, schema: schemaInNotes(schema.notes) }));
+  return [...all, ...(snapshot === undefined ? [] : [snapshot])]
+    .sort((a, b) => a.offset - b.offset)
+    .map(({ schema }) => schema);
+}
+
+async function schemasAfter(log: ReadableLog, offset: number) {
+  const found: { readonly from: number; readonly schema: WrittenSchema }[] = [];
+  const first = Math.max(offset + 1, log.floor);
+  if (first > log.head) return found;
+  for await (const { offset: from, schema } of log.read(first))
+    if (schema.fingerprint !== found.at(-1)?.schema.fingerprint) found.push({ from, schema });
+  return found;
+}
+
+/** That of the newest snapshot with an intact header. Recovery reports the others. */
+async function snapshotSchema({ shelf, head }: ReadableLog) {
+  for (const offset of await shelf.list()) {
+    if (offset > head) continue;
+    try {
+      const { notes, isChanged } = readHead(new ByteReader(await shelf.open(offset)));
+      if (!isChanged) return { offset, schema: schemaInNotes(Object.fromEntries(notes)) };
+    } catch {
+      continue;
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,20 @@
+/** The events that were skipped, as far as they have been read, because the definitions lack their types. */
+export class SkippedEvents {
+  /** By stream and by the id of the type, its last position. */
+  readonly #streams = new Map<string, Map<string, number>>();
+
+  add(stream: string, position: number, id: string): void {
+    const types = this.#streams.get(stream) ?? new Map<string, number>();
+    this.#streams.set(stream, types.set(id, Math.max(position, types.get(id) ?? 0)));
+  }
+
+  /** The ids of the types that a stream has events of from a position on. */
+  typesIn(stream: string, from: number): readonly string[] {
+    return [...(this.#streams.get(stream) ?? [])].filter(([, last]) => last >= from).map(([id]) => id);
+  }
+
+  /** Forgets streams that were erased or replaced. */
+  forget(isGone: (stream: string) => boolean): void {
+    for (const stream of this.#streams.keys()) if (isGone(stream)) this.#streams.delete(stream);
+  }
+}

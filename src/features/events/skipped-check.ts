@@ -1,0 +1,43 @@
+import type { Releases } from '../../codecs/history/releases.js';
+import { findIdentity } from '../../codecs/history/schema-history.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import type { SkippedEvents } from '../encoding/skipped-events.js';
+
+export interface SkippedCheckSettings {
+  readonly releases: Releases | undefined;
+  readonly skippedEvents: SkippedEvents;
+  readonly onError: (error: unknown) => void;
+}
+
+/** Checks a stream that was read from a position on for events that were skipped. @throws `SchemaIncompatible` */
+export type CheckSkipped = (stream: string, from: number) => void;
+
+/** A decision without the events of a newer release would be wrong. Other types may have been removed on purpose. */
+export function skippedCheck({ releases, skippedEvents, onError }: SkippedCheckSettings): CheckSkipped {
+  const reported = new Set<string>();
+  return (stream, from) => {
+    if (releases === undefined) return;
+    for (const id of skippedEvents.typesIn(stream, from)) {
+      const type = findIdentity(releases.of().history.events, id);
+      if (type?.dropped !== undefined || reported.has(id)) continue;
+      const event = type?.name ?? id;
+      const reason = `the stream ${show(stream)} has events of the type ${event}, which this release does not define`;
+      if (type !== undefined && releases.isNewer(type)) {
+        const message =
+          `${reason}: it is older than the type, and cannot decide without them. Send the command to the newer ` +
+          'release; to ignore such events for good, name the type in `drop`';
+        throw new MemoirError('SchemaIncompatible', message, {
+          stream,
+          event,
+          reasons: [reason],
+          reason: 'ReleaseTooOld',
+        });
+      }
+      reported.add(id);
+      const advice = 'Define it, give its name as an alias, or name it in `drop`';
+      const message = `${reason}, so decisions are made without them. ${advice}`;
+      // Not within the transaction, where `onError` could not use the store.
+      void Promise.resolve(new MemoirError('EventUnknown', message, { stream, event })).then(onError);
+    }
+  };
+}

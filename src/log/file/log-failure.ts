@@ -1,0 +1,45 @@
+import type { MemoirError } from '../../platform/errors.js';
+import { outcomeUnknownError, refusedError } from './files/file-errors.js';
+
+/** Whether the log in a folder has failed, and why. Its first failure ends all appends until it is opened again. */
+export class LogFailure {
+  readonly #dir: string;
+  /** Undefined as long as it has not failed. */
+  first: { readonly cause: unknown } | undefined;
+  /** Whether it failed after the affected appends had been acknowledged. */
+  isAfterAck = false;
+  /** Receives a failure for which no append is waiting. */
+  report: (error: MemoirError) => void = () => {};
+
+  constructor(dir: string) {
+    this.#dir = dir;
+  }
+
+  /** Fails the log because acknowledged entries may be lost. */
+  failAfterAck(cause: unknown): void {
+    this.isAfterAck = true;
+    if (this.first !== undefined) return;
+    this.first = { cause };
+    this.report(outcomeUnknownError(this.#dir, cause));
+  }
+
+  /** Fails the log because the folder is no longer that of this writer. */
+  loseFolder(error: MemoirError): void {
+    if (this.first !== undefined) return;
+    this.first = { cause: error };
+    this.report(error);
+  }
+
+  /** @throws the error of the current append */
+  fail(code: 'LogRefused' | 'OutcomeUnknown', cause: unknown): never {
+    this.first ??= { cause };
+    const dir = this.#dir;
+    if (code === 'LogRefused') throw refusedError(`the append to the log in ${dir} failed; open the log again`, cause);
+    throw outcomeUnknownError(dir, cause);
+  }
+
+  /** The error for what is asked of the log afterwards. */
+  refusal(): MemoirError {
+    return refusedError(`the log in ${this.#dir} failed earlier; open it again`, this.first!.cause);
+  }
+}

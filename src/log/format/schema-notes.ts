@@ -1,0 +1,31 @@
+import { recordFromJson, recordToJson } from '../../codecs/history/history-json.js';
+import { readSchema, schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
+import { json } from '../../codecs/json/json-codec.js';
+import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
+import { MemoirError } from '../../platform/errors.js';
+
+type Notes = Readonly<Record<string, string>>;
+
+const SCHEMA = 'memoir.schema';
+export const HISTORY_NOTE = 'memoir.history';
+
+/** What the header of a file says about a schema. */
+export function schemaNotes(schema: StoreSchema): Notes {
+  const { record } = schema;
+  return { [SCHEMA]: schemaText(schema), ...(record !== undefined && { [HISTORY_NOTE]: recordToJson(record) }) };
+}
+
+/** The codec that batches were written with: JSON, or that of the store. @throws `FormatUnknown` */
+export function codecOf(notes: Notes, own: ByteCodec): ByteCodec {
+  const name = notes['memoir.codec'];
+  const codec = [own, json].find((one) => one.name === name);
+  if (codec !== undefined) return codec;
+  throw new MemoirError('FormatUnknown', `batches were written with the codec ${name}: pass it as { codec }`);
+}
+
+/** @throws a `ValueError` `Damaged` */
+export function schemaInNotes(notes: Notes): StoreSchema {
+  const schema = readSchema(notes[SCHEMA] ?? '');
+  const history = notes[HISTORY_NOTE];
+  return history === undefined ? schema : { ...schema, record: recordFromJson(history) };
+}
