@@ -12,8 +12,18 @@ function describe(order: readonly OrderTerm[]): string {
 
 /** The position after a row. */
 export function cursorAfter(order: readonly OrderTerm[], row: unknown): string {
-  const values = order.map(({ path }) => [compilePath(path)(row)].filter((value) => value !== undefined));
-  return toBase64Url(new TextEncoder().encode(plainToJson([describe(order), ...values])));
+  const values = order.map(({ path }) => compilePath(path)(row));
+  return cursorAt(order, values);
+}
+
+/** The same position, for an order whose fields have other names. */
+export function renameCursor(cursor: string, from: readonly OrderTerm[], to: readonly OrderTerm[]): string {
+  return cursorAt(to, readCursor(from, cursor));
+}
+
+function cursorAt(order: readonly OrderTerm[], values: readonly unknown[]): string {
+  const lists = values.map((value) => (value === undefined ? [] : [value]));
+  return toBase64Url(new TextEncoder().encode(plainToJson([describe(order), ...lists])));
 }
 
 /** The values of the order at a cursor. @throws `TokenInvalid` */
