@@ -1,5 +1,6 @@
 export { sessionTables, type SessionTables } from './fsm/session-tables.js';
 export type { CommandOutcome, CommandsRequest, CommandsResponse, Refusal, WireCommand } from './protocol/commands.js';
+export type { WireTable } from './protocol/definitions.js';
 export type { Problem, ProblemReason } from './protocol/problem.js';
 export type {
   SyncError,

@@ -1,7 +1,10 @@
 import { MemoirError, type Position } from '../core.js';
 // Not from the entry: the package would then have it in one chunk with the state machine.
 import { Rejection } from '../fsm/rejection.js';
+import { sequenceId } from '../protocol/caller.js';
 import type { CommandOutcome, CommandsRequest, Refusal } from '../protocol/commands.js';
+import { fromWire } from '../protocol/wire-values.js';
+import type { WaitingCommand } from './client-types.js';
 
 /** A command as it is stored. */
 export interface QueuedCommand {
@@ -20,6 +23,10 @@ export interface QueuedCommand {
   sentAfter?: Position | undefined;
   /** A state that includes it, once the server has accepted it. */
   acceptedAt?: Position;
+}
+
+export function describe({ client, sequence, name, input }: QueuedCommand): WaitingCommand {
+  return { id: sequenceId(client, sequence), name, input: fromWire(input) };
 }
 
 /** Where the outcome of a command goes. */
@@ -95,7 +102,8 @@ export class CommandQueue {
     for (const [i, command] of commands.entries()) {
       const outcome = outcomes[i]!;
       if (outcome.status === 'rejected') {
-        this.#refuse(command, outcome);
+        const isInputInvalid = outcome.path?.startsWith('input') === true;
+        this.#refuse(command, isInputInvalid ? { ...outcome, data: describe(command) } : outcome);
         continue;
       }
       command.acceptedAt = outcome.position;

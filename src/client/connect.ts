@@ -5,20 +5,21 @@ import type { Commands } from '../fsm.js';
 import { callInfo, sequenceId } from '../protocol/caller.js';
 import { inputReader } from '../protocol/command-input.js';
 import type { CommandsResponse, Refusal } from '../protocol/commands.js';
-import type { Problem } from '../protocol/problem.js';
+import { digestOfInput } from '../protocol/definitions.js';
 import type { SyncMessage, SyncRequest } from '../protocol/sync.js';
 import { fromWire, toWire } from '../protocol/wire-values.js';
 import type { Query } from '../query.js';
 import { checkConnectOptions } from './check-options.js';
+import { ClientDefinitions, rowsDoNotFit } from './client-definitions.js';
 import type { Client, ClientStatus, ConnectOptions, Synced, WaitingCommand } from './client-types.js';
-import { CommandQueue, type QueuedCommand } from './command-queue.js';
+import { CommandQueue, describe, type QueuedCommand } from './command-queue.js';
 import type { ServerRows } from './local-store.js';
 import { ClientReplica } from './replica.js';
 import { RetryLoop, type Attempt } from './retry-loop.js';
 import { collectRows, resumeFrom, stateAfter, type Subscribed } from './server-state.js';
 import { ClientStorage } from './storage.js';
 import { Subscriptions } from './subscriptions.js';
-import { isUnreadable, linesOf, poster, ServerError, type Post } from './transport.js';
+import { isUnreadable, linesOf, needOf, poster, ServerError, type Post } from './transport.js';
 
 /**
  * Connects to a server of `memoir/server`. It returns at once, and reaches the server in the background, again and
@@ -46,18 +47,11 @@ type AnyOptions = ConnectOptions<Tables, Readonly<Record<string, object>>>;
 /** A browser fires `online` here when it may have a network again. */
 const host = globalThis as Partial<Pick<EventTarget, 'addEventListener' | 'removeEventListener'>>;
 
-const ROWS_DO_NOT_FIT: Problem = {
-  title: 'Conflict',
-  status: 409,
-  code: 'SchemaIncompatible',
-  reason: 'ClientTooOld',
-  detail: "the server's rows do not fit the keys and indexes of the client's tables: reload the page",
-};
-
 class SyncedClient<S extends Tables, C> implements Client<S, C> {
   readonly #options: AnyOptions;
   readonly #onError: (error: unknown) => void;
   readonly #post: Post;
+  readonly #definitions: ClientDefinitions;
   readonly #commands;
   readonly #queue = new CommandQueue((command, isGone) => this.#storage?.saveCommand(command, isGone));
   readonly #replica: ClientReplica;
@@ -90,6 +84,7 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
     const definitions = Object.entries(commands as Commands<Tables>);
     this.#commands = new Map(definitions.map(([name, command]) => [name, { ...command, read: inputReader(command) }]));
     this.#replica = new ClientReplica({ tables, mode, onError }, this.#queue, (...given) => this.#runHandler(...given));
+    this.#definitions = new ClientDefinitions(tables, this.#post);
     this.#subscriptions = new Subscriptions(this.#replica.store, lingerMs, () => this.#receiver.renew());
     this.#statuses = new BehaviorSubject(this.#currentStatus());
     const current = () => ({ state: this.#replica.state, rows: () => this.#replica.serverRows() });
@@ -113,12 +108,11 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
     query: Query<A, never>,
     options: { at?: number | Position | Date; signal?: AbortSignal } = {},
   ): Promise<A> {
-    const response = await this.#post(
-      'query',
-      { query: checkQuery(query).data, at: toWire(options.at) },
-      options.signal,
-    );
-    return (fromWire(await response.json()) as { readonly result: A }).result;
+    const { data } = checkQuery(query);
+    const response = await this.#definitions.post('query', { query: data, at: toWire(options.at) }, options.signal);
+    const { result, versions } = fromWire(await response.json()) as { readonly result: A; readonly versions?: object };
+    if (versions === undefined) this.#definitions.checkResult(data, result);
+    return result;
   }
 
   run<A>(name: string, given: unknown): Promise<A> {
@@ -181,11 +175,12 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
 
   async #openStorage(): Promise<void> {
     await this.#storage?.open(this.#queue.client, (state, rows) => {
-      if (this.#closed !== undefined) return;
+      // Rows of a release with other tables are not shown. The server's state replaces them.
+      if (this.#closed !== undefined || state.tables !== this.#definitions.digest) return;
       try {
         this.#replica.advance(state, rows, true);
       } catch {
-        // A release with other tables has stored the rows. The server's state replaces them.
+        // The digest does not cover indexes.
         return;
       }
       this.#subscriptions.keep(state.subscriptions);
@@ -244,7 +239,7 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
       user: this.#options.user.id,
     };
     try {
-      return await this.#post('sync', request, signal);
+      return await this.#definitions.post('sync', request, signal);
     } catch (error) {
       if (!(error instanceof ServerError) || !isUnreadable(error.problem) || signal.aborted) throw error;
       const { limit } = error.problem;
@@ -262,9 +257,12 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
     const rows: ServerRows = new Map();
     let { state } = this.#replica;
     for (const message of messages) {
+      // The rows stay as they are. The next update would drop those of the query.
+      if (message.type === 'error' && needOf(message.problem) === 'reload') throw new ServerError(message.problem);
       if (message.type === 'heartbeat') state &&= { ...state, token: message.token, position: message.position };
       if (message.type !== 'state' && message.type !== 'delta') continue;
-      state = stateAfter(state, message, subscriptions);
+      state = { ...stateAfter(state, message, subscriptions), tables: this.#definitions.digest };
+      this.#definitions.receive(message, state);
       collectRows(rows, message, this.#options.tables);
     }
     if (state === undefined || state === this.#replica.state) return false;
@@ -273,7 +271,7 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
       this.#replica.advance(state, rows, isWhole);
     } catch (error) {
       this.#onError(error);
-      throw new ServerError(ROWS_DO_NOT_FIT);
+      throw rowsDoNotFit();
     }
     this.#storage?.saveState(isWhole ? undefined : rows);
     return true;
@@ -288,7 +286,10 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
     // The next tab must know that they may have run.
     await this.#storage?.flushed;
     try {
-      const response = await this.#post('commands', { ...next.request, user: this.#options.user.id }, signal);
+      const own = [...this.#commands].filter(([name]) => next.commands.some((command) => command.name === name));
+      const definitions = Object.fromEntries(own.map(([name, command]) => [name, digestOfInput(command)]));
+      const body = { ...next.request, user: this.#options.user.id, definitions };
+      const response = await this.#post('commands', body, signal);
       const { outcomes } = fromWire(await response.json()) as CommandsResponse;
       signal.throwIfAborted();
       this.#queue.answer(next.commands, outcomes);
@@ -309,6 +310,8 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
     if (isUnreadable(problem)) return { code, message };
     const command = commands[Number(path.split('.')[1])];
     if (command === undefined || needOf(problem) !== 'reload') return false;
+    // The commands before it can run, in a smaller request.
+    if (reason === 'DefinitionsDiffer' && command !== commands[0]) return { code, message };
     // An earlier release has stored it, so the page has been reloaded already.
     const own = this.#commands.get(command.name);
     const isObsolete = own === undefined || (reason === 'ClientTooOld' && (own.options.version ?? 1) > command.version);
@@ -351,15 +354,6 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
       needs: needOf(problem),
     };
   }
-}
-
-function describe({ client, sequence, name, input }: QueuedCommand): WaitingCommand {
-  return { id: sequenceId(client, sequence), name, input: fromWire(input) };
-}
-
-function needOf(problem: Problem | undefined): ClientStatus['needs'] {
-  if (problem?.status === 401 || problem?.reason === 'UserChanged') return 'login';
-  return problem?.reason === 'ClientTooOld' || problem?.reason === 'CommandUnknown' ? 'reload' : undefined;
 }
 
 function checkQuery(query: Query<unknown, never>): Query {

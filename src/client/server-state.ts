@@ -10,6 +10,8 @@ export type Subscribed = Pick<Query, 'key' | 'data'>;
 export interface ServerState extends SyncStart {
   /** Those of the stream that has sent it. */
   readonly subscriptions: readonly Subscribed[];
+  /** The digest of the tables of the client that has received it. */
+  readonly tables?: string;
   readonly token: string;
   readonly position: Position;
   readonly results: Readonly<Record<number, unknown>>;

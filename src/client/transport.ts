@@ -1,7 +1,7 @@
 import type { Tables } from '../core.js';
 import type { Problem } from '../protocol/problem.js';
 import { fromWire } from '../protocol/wire-values.js';
-import type { ConnectOptions } from './client-types.js';
+import type { ClientStatus, ConnectOptions } from './client-types.js';
 
 /**
  * The server has refused a request.
@@ -27,12 +27,21 @@ export function isUnreadable({ status, reason }: Problem): boolean {
   return status === 413 || reason === 'RequestInvalid';
 }
 
+/** What the user has to do about a problem. */
+export function needOf(problem: Problem | undefined): ClientStatus['needs'] {
+  const reason = problem?.reason;
+  if (problem?.status === 401 || reason === 'UserChanged') return 'login';
+  return reason === 'ClientTooOld' || reason === 'CommandUnknown' || reason === 'DefinitionsDiffer'
+    ? 'reload'
+    : undefined;
+}
+
 /** Sends JSON to a route of the server. @throws (rejects) `ServerError` unless the status is 200 */
-export type Post = (path: string, body: unknown, signal: AbortSignal | undefined) => Promise<Response>;
+export type Post = (path: string, body: object, signal: AbortSignal | undefined) => Promise<Response>;
 
 export function poster({ url, headers, fetch: send }: ConnectOptions<Tables, unknown>): Post {
   const base = String(url).replace(/\/*$/, '/');
-  return async (path, body, signal) => {
+  const post: Post = async (path, body, signal) => {
     const given = typeof headers === 'function' ? await headers() : headers;
     const response = await (send ?? fetch)(base + path, {
       method: 'POST',
@@ -40,9 +49,15 @@ export function poster({ url, headers, fetch: send }: ConnectOptions<Tables, unk
       body: JSON.stringify(body),
       signal: signal ?? null,
     });
-    if (response.status !== 200) throw new ServerError(await problemIn(response));
-    return response;
+    if (response.status === 200) return response;
+    const problem = await problemIn(response);
+    const { definitions, ...rest } = body as { readonly definitions?: object };
+    // A server with an earlier version of memoir refuses this member. The next request may reach another server.
+    if (definitions !== undefined && problem.status === 400 && problem.path === 'definitions')
+      return post(path, rest, signal);
+    throw new ServerError(problem);
   };
+  return post;
 }
 
 /** A proxy can answer in the server's place, with a page. */

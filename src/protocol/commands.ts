@@ -23,6 +23,8 @@ export interface CommandsRequest {
   readonly confirmed?: number;
   /** The id of the user who made the commands. If another one is logged in, none of them runs. */
   readonly user?: string | number;
+  /** By command, the digest of the input that the client defines now. */
+  readonly definitions?: Readonly<Record<string, string>>;
   readonly commands: readonly WireCommand[];
 }
 

@@ -13,6 +13,8 @@ export type ProblemReason =
   | 'CommandUnknown'
   | 'ClientTooOld'
   | 'ClientTooNew'
+  | 'DefinitionsNeeded'
+  | 'DefinitionsDiffer'
   | 'OutOfOrder'
   | 'IdReused'
   | 'CommandExpired'
@@ -37,6 +39,6 @@ export interface Problem {
   readonly retryAfter?: number;
   /** The address of the process that accepts commands. */
   readonly writer?: string;
-  /** The data of a `Rejection`. */
+  /** The data of a `Rejection`; for `DefinitionsNeeded`, the names of the tables. */
   readonly data?: unknown;
 }

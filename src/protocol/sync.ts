@@ -1,5 +1,6 @@
 import type { Position } from '../log/position.js';
 import type { QueryData } from '../query/query-data.js';
+import type { WireTable } from './definitions.js';
 import type { Problem } from './problem.js';
 
 /** A stream has at least one message in this time. A client that hears nothing for much longer should reconnect. */
@@ -15,6 +16,8 @@ export interface SyncRequest {
   readonly clients?: readonly string[];
   /** The id of the user whose data the client holds. If another one is logged in, the answer is 409. */
   readonly user?: string | number;
+  /** The client's tables by name. Queries and answers then have the client's names. */
+  readonly definitions?: Readonly<Record<string, WireTable>>;
 }
 
 /** All three belong to one stream: the one whose update the client has applied last. */
@@ -61,6 +64,8 @@ export interface SyncStart {
   readonly served: readonly ('rows' | 'result' | 'failed')[];
   /** The fields that rows lack, by table. Tables without hidden fields are left out. */
   readonly hidden: Readonly<Record<string, readonly string[]>>;
+  /** Only if the request has `definitions`: the version of each of those tables that is served. */
+  readonly versions?: Readonly<Record<string, number>> | undefined;
 }
 
 /** Nothing has changed for the client up to this position. */

@@ -6,6 +6,7 @@ import { historyRoute } from './reads/history-route.js';
 import { changesRoute, eventsRoute } from './reads/log-routes.js';
 import { queryRoute } from './reads/query-route.js';
 import { Turns } from './reads/turns.js';
+import { servedDefinitions } from './releases/served-definitions.js';
 import type { Route, ServerParts } from './route.js';
 import { syncRoute } from './sync/sync-route.js';
 
@@ -13,7 +14,8 @@ import { syncRoute } from './sync/sync-route.js';
 export function createRoutes(served: object, parts: ServerParts, options: AnyServeOptions): readonly Route[] {
   const routes: Route[] = [];
   if (options.commands !== undefined) routes.push(commandsRoute(served, parts, options));
-  const reads = { ...parts, policy: new Policy(parts.store, options), turns: new Turns() };
+  const policy = new Policy(parts.store, options);
+  const reads = { ...parts, policy, definitions: servedDefinitions(parts.store, policy), turns: new Turns() };
   routes.push(queryRoute(reads), historyRoute(reads), changesRoute(reads), eventsRoute(reads));
   routes.push(syncRoute(reads, options.secret));
   return [...routes, openApiRoute(routes, options.openApi)];

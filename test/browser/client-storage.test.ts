@@ -2,7 +2,9 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { commandOn } from '../../src/fsm.js';
+import { table } from '../../src/index.js';
 import { IndexedDb } from '../../src/platform/indexed-db.js';
+import { queryOn } from '../../src/query.js';
 import { deskCommands, deskTables, query, servedDesk, watch, type Link } from '../support/synced-desk.js';
 
 const all = query('tickets', { select: ['votes', 'note'] });
@@ -155,4 +157,30 @@ it.each([
   await clientOf('ada', { storage, commands, onError: (error: unknown) => errors.push(error) }).run('comment', 't2');
   expect(errors).toMatchObject([{ code: 'SchemaIncompatible', data: { name: 'vote', input: 't1' } }]);
   expect(store.now().comments.size).toBe(3);
+});
+
+it('drops the rows that a release with other tables has stored, and keeps its commands', async () => {
+  const { first, clientOf, storage } = await storedDesk();
+  first.disconnect();
+  first.run('vote', 't1').catch(ignore);
+  await first.close();
+  const Tagged = t.strict({ id: t.string, tags: t.array(t.string) });
+  const tables = { tickets: table(Tagged, { primaryKey: 'id', fields: { tags: { default: [] } } }) };
+  const next = clientOf('ada', { storage, tables }, offline);
+  await expect.poll(() => next.status.waiting.length).toBe(1);
+  expect(next.peek(queryOn(tables)('tickets') as never)).toEqual({ value: [], isLoading: true });
+});
+
+it('refuses a stored command with its input if that no longer fits, and runs the next one', async () => {
+  const { first, storage } = await storedDesk();
+  first.disconnect();
+  first.run('vote', 't1').catch(ignore);
+  first.run('move', { id: 't1', team: 'blue' }).catch(ignore);
+  await first.close();
+  const commands = { ...deskCommands, vote: commandOn(deskTables).forUser()(t.number, ignore) };
+  const { store, clientOf } = servedDesk({ commands });
+  const errors: unknown[] = [];
+  const next = clientOf('ada', { storage, commands, onError: (error: unknown) => errors.push(error) });
+  await expect.poll(() => errors).toMatchObject([{ code: 'RowInvalid', data: { name: 'vote', input: 't1' } }]);
+  expect([store.now().tickets.get('t1')!.team, next.status.needs]).toEqual(['blue', undefined]);
 });

@@ -1,17 +1,16 @@
 import type { Column, Condition, Link, Selection } from '../../query.js';
 import { ProblemError } from '../http/problems.js';
-import type { Rights } from './rights.js';
 
 /**
  * Refuses a query that uses a hidden field in any way, since a condition, an order or a join would reveal its values.
  *
  * @returns the tables that the query reads
  */
-export function checkFields(selection: Selection, rights: Rights): ReadonlySet<string> {
+export function checkFields(selection: Selection, hiddenOf: (table: string) => readonly string[]): ReadonlySet<string> {
   const tables = new Set<string>();
   function check(table: string, fields: readonly string[]): void {
     tables.add(table);
-    const field = rights.of(table).hidden.find((name) => fields.includes(name));
+    const field = hiddenOf(table).find((name) => fields.includes(name));
     if (field === undefined) return;
     const detail = `the field ${field} of ${table} is hidden`;
     throw new ProblemError(403, { code: 'OptionInvalid', reason: 'Forbidden', detail, path: `${table}.${field}` });

@@ -1,6 +1,7 @@
 import { MemoirError } from '../../index.js';
 import type { Codec, DomainEvent, EventSchemas, Tables, View } from '../../index.js';
 import type { User } from '../../protocol/caller.js';
+import type { Described } from '../../protocol/definitions.js';
 import { queryOnView, selectionOf, type Condition, type Query, type UntypedQueryBuilder } from '../../query.js';
 import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
@@ -10,9 +11,12 @@ import type { ServerParts } from '../route.js';
 export type Row = Readonly<Record<string, unknown>>;
 
 /** A table that has a rule. */
-export interface ServedTable {
+export interface ServedTable extends Described {
   readonly codec: Codec;
-  readonly primaryKey: readonly string[];
+  readonly aliases: readonly string[];
+  readonly isMigrated?: boolean;
+  /** `to` returns the table that is referred to, and is undefined for the table itself. */
+  readonly references: readonly (Described['references'][number] & { readonly to: (() => unknown) | undefined })[];
   /** True if the store takes its key as a single value. */
   readonly bare: boolean;
 }
@@ -25,11 +29,17 @@ export interface Grant {
   readonly key: string;
 }
 
-type Relations = Readonly<Record<string, Readonly<Record<string, { readonly table: string }>>>>;
+export interface StatedRelation {
+  readonly table: string;
+  readonly on: Readonly<Record<string, string>>;
+}
+
+type Relations = Readonly<Record<string, Readonly<Record<string, StatedRelation>>>>;
 
 /** The access options of a handler, checked against its store. */
 export class Policy {
   readonly tables = new Map<string, ServedTable>();
+  readonly servedRelations: Relations;
   readonly #options: AnyServeOptions;
   readonly #eventRules: ReadonlyMap<string, unknown>;
   /** On all tables, for rules. */
@@ -53,7 +63,8 @@ export class Policy {
       this.tables.set(name, tableOf(view, name));
     }
     this.#all = queryOnView(view, names, relations);
-    this.#served = queryOnView(view, [...this.tables.keys()], this.#between(relations as Relations));
+    this.servedRelations = this.#between(relations as Relations);
+    this.#served = queryOnView(view, [...this.tables.keys()], this.servedRelations);
     // What is the same for all users can be checked now.
     for (const [name, rule] of Object.entries(access))
       this.#compile(name, isFunction(rule!.read) || rule!.read, isFunction(rule!.hide) ? [] : (rule!.hide ?? []));
@@ -64,9 +75,9 @@ export class Policy {
   }
 
   /** Checks a query of a client. Its errors name nothing but the query and the served tables, so they are passed on. */
-  parse(data: unknown): Query {
+  parse(data: unknown, builder = this.#served): Query {
     try {
-      return this.#served.parse(data);
+      return builder.parse(data);
     } catch (error) {
       if (!(error instanceof MemoirError)) throw error;
       const { code, message: detail } = error;
@@ -126,7 +137,7 @@ function checkRule(path: string, rule: unknown): void {
     throw invalidOption(path, 'must be { read } or { read, hide }');
 }
 
-function tableOf(view: View<Tables>, name: string): ServedTable {
+export function tableOf(view: View<Tables>, name: string): ServedTable {
   return (view[name] as unknown as { readonly statistics: { readonly definition: ServedTable } }).statistics.definition;
 }
 

@@ -1,6 +1,9 @@
 import { createQuery, selectionOf, type Condition, type Query, type Selection } from '../../query.js';
 import { limitExceeded } from '../http/problems.js';
 import type { ServerLimits } from '../limits.js';
+import type { ClientTables } from '../releases/client-tables.js';
+import { QueryTranslation } from '../releases/query-translation.js';
+import type { TableTranslation } from '../releases/table-translation.js';
 import { checkFields } from './check-fields.js';
 import type { Row } from './policy.js';
 import { restrict } from './restrict.js';
@@ -17,24 +20,51 @@ export interface GuardOptions {
 
 /** The query of a client, checked against the rights of its user. */
 export class UserQuery {
-  /** As the client has asked. It must run only through `guarded`. */
+  /** As the client has asked, in the server's names. It must run only through `guarded`. */
   readonly selection: Selection;
-  readonly tables: readonly string[];
+  readonly #tables: readonly string[];
   /** Equal for queries that have the same result in every state: it covers the rules of all their tables. */
   readonly key: string;
   readonly #data: Query['data'];
+  /** Undefined if the client has the server's definitions of all tables that the query reads. */
+  readonly #translation: QueryTranslation | undefined;
+  /** The tables that the client defines differently, by the server's name. */
+  readonly #translated = new Map<string, TableTranslation>();
 
-  /** @throws `ProblemError` if the query is invalid or uses a hidden field */
+  /** @throws `ProblemError` if the query is invalid, uses a hidden field, or cannot be translated */
   constructor(
     data: unknown,
     readonly rights: Rights,
     readonly limits: ServerLimits,
+    client: ClientTables | undefined,
   ) {
-    const query = rights.policy.parse(data);
+    const isForeign = client !== undefined && !client.areSame;
+    const query = isForeign ? client.parse(data) : rights.policy.parse(data);
+    const asked = selectionOf(query)!;
+    if (isForeign) this.#translation = this.#translate(asked, client);
     this.#data = query.data;
-    this.selection = selectionOf(query)!;
-    this.tables = [...checkFields(this.selection, rights)].sort();
-    this.key = `[${[query.key, ...this.tables.map((table) => rights.of(table).key)].join()}]`;
+    this.selection = this.#translation?.selection ?? asked;
+    this.#tables = [...checkFields(this.selection, (table) => rights.of(table).hidden)].sort();
+    const rules = this.#tables.map((table) => rights.of(table).key);
+    this.key = `[${[query.key, ...rules, ...Array.from(this.#translated.values(), ({ key }) => key)].join()}]`;
+  }
+
+  /** The hidden fields of each table that the query reads, in the client's names. */
+  get hidden(): readonly (readonly [table: string, fields: readonly string[]])[] {
+    return this.#tables.map((table) => {
+      const translation = this.translationOf(table);
+      return translation ? [translation.name, translation.hidden(this.rights)] : [table, this.rights.of(table).hidden];
+    });
+  }
+
+  /** Undefined if the client has the table as the server has it. */
+  translationOf(table: string): TableTranslation | undefined {
+    return this.#translated.get(table);
+  }
+
+  /** Turns a cursor of `guarded` into one for the client's query. */
+  presentCursor(cursor: string): string {
+    return this.#translation?.translateCursor(cursor) ?? cursor;
   }
 
   /** A query that reads only visible rows, within the limits on work. Its rows still have their hidden fields. */
@@ -50,7 +80,7 @@ export class UserQuery {
     return createQuery(restrict(limited, guard), this.#data);
   }
 
-  /** Removes the hidden fields from a result of `guarded`. @throws `ProblemError` if it has too many rows */
+  /** A result of `guarded` as the client gets it. @throws `ProblemError` if it has too many rows, or they do not fit */
   present(result: unknown): unknown {
     let rows = 0;
     const presentAll = (selection: Selection, value: unknown): unknown => {
@@ -64,6 +94,18 @@ export class UserQuery {
       };
       return Array.isArray(value) ? value.map(presentRow) : value === null ? null : presentRow(value as Row);
     };
-    return presentAll(this.selection, result);
+    const visible = presentAll(this.selection, result);
+    return this.#translation === undefined ? visible : this.#translation.translateResult(visible, this.rights);
+  }
+
+  #translate(asked: Selection, client: ClientTables): QueryTranslation | undefined {
+    // This comes first, so that a refusal has the client's names, and tells nothing about the types of hidden fields.
+    const names = checkFields(asked, (name) => client.get(name).hidden(this.rights));
+    for (const name of [...names].sort()) {
+      const table = client.get(name);
+      table.check();
+      if (!table.isSame) this.#translated.set(table.served.name, table);
+    }
+    return this.#translated.size === 0 ? undefined : new QueryTranslation(asked, client);
   }
 }

@@ -3,6 +3,7 @@ import { MemoirError } from '../../index.js';
 import type { User } from '../../protocol/caller.js';
 import type { Refusal, WireCommand } from '../../protocol/commands.js';
 import { digestOf, fromWire } from '../../protocol/wire-values.js';
+import { definitionsDiffer } from '../http/problems.js';
 import type { CommandRetention } from '../options.js';
 import type { Job } from './executor.js';
 import { commandPath, type CheckedRequest } from './read-request.js';
@@ -14,7 +15,11 @@ export interface JobSettings {
   readonly onError: (error: unknown) => void;
 }
 
-/** Reads the commands of a request. One that cannot run gets a refusal, and keeps its place in the queue. */
+/**
+ * Reads the commands of a request. One that cannot run gets a refusal, and keeps its place in the queue.
+ *
+ * @throws `ProblemError` if an input does not fit because the client defines it differently; nothing runs then
+ */
 export function createJobs(request: CheckedRequest, user: User, settings: JobSettings): readonly Job[] {
   const { client, confirmed = 0 } = request;
   const retentionMs = client === undefined ? settings.retention.idMs : settings.retention.sessionMs;
@@ -24,6 +29,10 @@ export function createJobs(request: CheckedRequest, user: User, settings: JobSet
       (wire.age ?? 0) < retentionMs
         ? readInput(command, wire, settings)
         : { input: undefined, refusal: expiredRefusal(`it was first sent more than ${retentionMs} ms ago`) };
+    const digest = request.digests?.get(wire.name) ?? command.digest;
+    const isInputInvalid = refusal?.path !== undefined;
+    if (isInputInvalid && digest !== command.digest)
+      throw definitionsDiffer(`the input of ${wire.name}`, `${commandPath(i)}.input`);
     const after = request.commands[i - 1]?.id;
     const call: Call =
       client === undefined

@@ -1,5 +1,6 @@
 import type { ServerLimits } from '../limits.js';
 import { addSchema, inputSchemaOf, refTo, type Schemas } from '../openapi/json-schema.js';
+import { DEFINITIONS } from '../reads/schemas.js';
 import type { JsonObject } from '../route.js';
 import { ID_LENGTH_MAX } from './read-request.js';
 import type { ServedCommand } from './served-command.js';
@@ -39,6 +40,7 @@ export function describeCommands(
       client: { ...ID, description: 'The id of a queue. Its commands have a sequence instead of an id.' },
       confirmed: { type: 'integer', minimum: 0, description: 'The highest sequence that the client is done with.' },
       user: { type: ['string', 'number'], description: 'The id of the user who must be logged in.' },
+      definitions: DEFINITIONS,
       commands: { type: 'array', items: command, ...maxItems },
     },
     required: ['commands'],

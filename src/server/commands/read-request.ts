@@ -2,15 +2,18 @@ import type { CommandsRequest, WireCommand } from '../../protocol/commands.js';
 import { fieldsOf, pathOf } from '../http/json-body.js';
 import { badRequest, limitExceeded } from '../http/problems.js';
 import type { ServerLimits } from '../limits.js';
+import { readInputDigests } from '../releases/read-definitions.js';
 
 /** The longest id of a command or a client. */
 export const ID_LENGTH_MAX = 128;
 
-const REQUEST_FIELDS = ['client', 'confirmed', 'user', 'commands'] as const;
+const REQUEST_FIELDS = ['client', 'confirmed', 'user', 'definitions', 'commands'] as const;
 const COMMAND_FIELDS = ['id', 'sequence', 'name', 'version', 'input', 'age'] as const;
 
 /** Inputs are still as `JSON.parse` has returned them. */
-export interface CheckedRequest extends CommandsRequest {
+export interface CheckedRequest extends Omit<CommandsRequest, 'definitions'> {
+  /** The `definitions`. */
+  readonly digests?: ReadonlyMap<string, unknown>;
   /** True if the body is one command, not a list. */
   readonly isSingle: boolean;
 }
@@ -20,7 +23,7 @@ export function readRequest(json: unknown, limits: ServerLimits): CheckedRequest
   if (Array.isArray(json)) throw badRequest('', 'must be one command, or { "commands": [ … ] }');
   if (typeof json !== 'object' || json === null || !('commands' in json))
     return { isSingle: true, commands: [readCommand(json, '', undefined)] };
-  const { client, confirmed = 0, user, commands } = fieldsOf(json, '', REQUEST_FIELDS);
+  const { client, confirmed = 0, user, definitions, commands } = fieldsOf(json, '', REQUEST_FIELDS);
   if (client !== undefined) checkId(client, 'client');
   checkCount(confirmed, 'confirmed', 0);
   if (user !== undefined && typeof user !== 'string' && typeof user !== 'number')
@@ -34,7 +37,14 @@ export function readRequest(json: unknown, limits: ServerLimits): CheckedRequest
       throw badRequest(`${commandPath(i)}.sequence`, `must be ${previous.sequence + 1}: sequences have no gaps`);
     previous = command;
   }
-  return { isSingle: false, client, confirmed, user, commands } as CheckedRequest;
+  return {
+    isSingle: false,
+    client,
+    confirmed,
+    user,
+    digests: readInputDigests(definitions),
+    commands,
+  } as CheckedRequest;
 }
 
 export function commandPath(index: number): string {

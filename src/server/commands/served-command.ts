@@ -1,6 +1,7 @@
 import type { AnyCommand } from '../../fsm/entry-applier.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
 import type { WireCommand } from '../../protocol/commands.js';
+import { digestOfInput } from '../../protocol/definitions.js';
 import { pathOf } from '../http/json-body.js';
 import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
@@ -10,6 +11,8 @@ export class ServedCommand {
   readonly version: number;
   /** The versions before this one have no upcasts. */
   readonly oldest: number;
+  /** Of the input of the current version. */
+  readonly digest: string;
   readonly #readers = new Map<number, ReadInput>();
 
   /** @throws `DefinitionInvalid` */
@@ -23,6 +26,7 @@ export class ServedCommand {
     if (!Number.isSafeInteger(version) || version < 1)
       throw invalidOption(`commands.${name}.version`, `must be a whole number from 1, got ${version}`);
     this.version = version;
+    this.digest = digestOfInput(definition);
     this.#readers.set(version, inputReader(definition));
     // An upcast returns what a handler gets, so the schema does not run on it.
     const check = inputReader({ codec: definition.codec });

@@ -58,6 +58,12 @@ export function limitExceeded(limits: ServerLimits, name: keyof ServerLimits, re
   return new ProblemError(429, { code: 'PendingFull', ...details, retryAfter });
 }
 
+/** @param what a table, a field or the input of a command, by the client's name */
+export function definitionsDiffer(what: string, path = what): ProblemError {
+  const detail = `the client and the server define ${what} differently: reload the page, or update the older of them`;
+  return new ProblemError(409, { code: 'SchemaIncompatible', reason: 'DefinitionsDiffer', detail, path });
+}
+
 export function closedError(): ProblemError {
   return new ProblemError(503, { code: 'StoreClosed', detail: 'the server is closing', retryAfter: 1 });
 }

@@ -6,38 +6,46 @@ import { jsonReply, type Reply } from '../http/exchange.js';
 import { fieldsOf } from '../http/json-body.js';
 import { badRequest } from '../http/problems.js';
 import { refTo } from '../openapi/json-schema.js';
+import { ClientTables } from '../releases/client-tables.js';
 import type { Route } from '../route.js';
 import { readValue } from './parameters.js';
 import { positionOf, type ReadParts } from './read-parts.js';
-import { jsonOf, objectOf, querySchema, TEXT } from './schemas.js';
+import { DEFINITIONS, jsonOf, objectOf, querySchema, TEXT, VERSIONS } from './schemas.js';
 
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 
 /** `POST query`: runs a query on the present state or a past one. */
-export function queryRoute({ store, policy, limits, turns }: ReadParts): Route {
+export function queryRoute(parts: ReadParts): Route {
+  const { store, policy, limits, turns } = parts;
   return {
     method: 'POST',
     path: 'query',
     async handle(context) {
-      const body = fieldsOf(await context.json(), '', ['query', 'at']);
-      const query = new UserQuery(body.query, new Rights(policy, context.user), limits);
-      if (body.at === undefined) return turns.run(context, () => store.read((view) => answer(query, view)));
+      const body = fieldsOf(await context.json(), '', ['query', 'at', 'definitions']);
+      const client = ClientTables.read(body.definitions, parts);
+      const query = new UserQuery(body.query, new Rights(policy, context.user), limits, client);
+      const reply = (view: View<Tables>, past?: PastRights): Reply =>
+        jsonReply({ ...answer(query, view, past), versions: client?.versions });
+      if (body.at === undefined) return turns.run(context, () => store.read((view) => reply(view)));
       using past = await store.asOfAsync(readPoint(body.at), { label: 'POST query', signal: context.signal });
       return await turns.run(context, () =>
-        store.read((present) => answer(query, past, new PastRights(query.rights, present))),
+        store.read((present) => reply(past, new PastRights(query.rights, present))),
       );
     },
     describe(schemas) {
       const time = { ...TEXT, format: 'date-time' };
       const at = { anyOf: [{ type: 'integer' }, refTo('Position'), time, objectOf({ $date: { type: 'number' } })] };
       const next = { ...TEXT, description: 'If rows follow the limit: the cursor for `after`.' };
-      const result = objectOf({ position: refTo('Position'), result: {}, next }, ['position', 'result']);
+      const result = objectOf({ position: refTo('Position'), result: {}, next, versions: VERSIONS }, [
+        'position',
+        'result',
+      ]);
       return {
         operationId: 'runQuery',
         summary: 'Runs a query, now or at an offset or time.',
         requestBody: {
           required: true,
-          content: jsonOf(objectOf({ query: querySchema(policy, schemas), at }, ['query'])),
+          content: jsonOf(objectOf({ query: querySchema(policy, schemas), at, definitions: DEFINITIONS }, ['query'])),
         },
         responses: { 200: { description: 'The result, and the state that it is of.', content: jsonOf(result) } },
       };
@@ -45,11 +53,11 @@ export function queryRoute({ store, policy, limits, turns }: ReadParts): Route {
   };
 }
 
-function answer(query: UserQuery, view: View<Tables>, past?: PastRights): Reply {
+function answer(query: UserQuery, view: View<Tables>, past?: PastRights): object {
   const guarded = query.guarded({ ruleOf: past && ((table) => past.ruleOf(table)) });
   const { one, limit } = query.selection;
   const { rows, next } = one || limit === 0 || limit === Infinity ? { rows: guarded(view) } : guarded.page(view);
-  return jsonReply({ position: positionOf(view), result: query.present(rows), next });
+  return { position: positionOf(view), result: query.present(rows), next: next && query.presentCursor(next) };
 }
 
 function readPoint(json: unknown): number | Date | Position {

@@ -1,11 +1,13 @@
 import type { Position } from '../../index.js';
 import type { Policy } from '../access/policy.js';
+import type { ServedDefinitions } from '../releases/served-definitions.js';
 import type { ServerParts } from '../route.js';
 import type { Turns } from './turns.js';
 
 /** What the routes for reading share. */
 export interface ReadParts extends ServerParts {
   readonly policy: Policy;
+  readonly definitions: ServedDefinitions;
   readonly turns: Turns;
 }
 

@@ -5,6 +5,10 @@ import type { JsonObject } from '../route.js';
 export const TEXT = { type: 'string' };
 export const OBJECT = { type: 'object' };
 
+/** The member `definitions` of a request. */
+export const DEFINITIONS = { ...OBJECT, description: 'The definitions that memoir/client has. Others leave it out.' };
+export const VERSIONS = { ...OBJECT, additionalProperties: { type: 'integer' } };
+
 export function objectOf(properties: JsonObject, required: readonly string[] = Object.keys(properties)): JsonObject {
   return { type: 'object', properties, required };
 }

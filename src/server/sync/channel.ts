@@ -1,5 +1,4 @@
 import type { Position } from '../../index.js';
-import type { User } from '../../protocol/caller.js';
 import type { Problem } from '../../protocol/problem.js';
 import type { SyncError, SyncStart } from '../../protocol/sync.js';
 import { NDJSON } from '../reads/stream-formats.js';
@@ -38,14 +37,13 @@ export class Channel {
   }
 
   /** @param held the rows that the client has, if they are known */
-  first(user: User, position: Position, held: readonly RowSet[] | undefined): OpenUpdate {
-    const hidden = this.subscriptions.flatMap(({ query: { tables, rights } }) =>
-      tables.map((table) => [table, rights.of(table).hidden] as const),
-    );
+  first({ context, versions }: Connection, position: Position, held: readonly RowSet[] | undefined): OpenUpdate {
+    const hidden = this.subscriptions.flatMap(({ query }) => query.hidden);
     const start: SyncStart = {
-      owner: this.#tokens.ownerOf(user, this.#digest),
+      owner: this.#tokens.ownerOf(context.user, this.#digest),
       served: this.#slots.map((slot) => (problemOf(slot) ? 'failed' : (slot as Subscription).rows ? 'rows' : 'result')),
       hidden: Object.fromEntries(hidden.filter(([, fields]) => fields.length > 0)),
+      versions,
     };
     const { errors, results } = this.#news(() => true);
     const head = this.#head(held === undefined ? 'state' : 'delta', position);

@@ -1,4 +1,5 @@
 import { appliedSequence } from '../../fsm/session-tables.js';
+import type { SyncStart } from '../../protocol/sync.js';
 import { toWire } from '../../protocol/wire-values.js';
 import { limitExceeded } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
@@ -16,6 +17,7 @@ export class Connection implements AsyncIterableIterator<Uint8Array> {
   constructor(
     readonly context: RequestContext,
     readonly clients: readonly string[],
+    readonly versions: SyncStart['versions'],
   ) {}
 
   /** The member `applied` of the next update, with a leading comma; empty if no sequence has advanced. */

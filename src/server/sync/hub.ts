@@ -114,7 +114,7 @@ export class Hub {
       for (const subscription of channel.subscriptions) this.#channelsOf.delete(subscription, channel);
     });
     this.#parts.store.read((view) => {
-      connection.send(bytesOf(channel.first(user, positionOf(view), held) + connection.takeApplied(view)));
+      connection.send(bytesOf(channel.first(connection, positionOf(view), held) + connection.takeApplied(view)));
     });
   }
 

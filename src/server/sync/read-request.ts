@@ -6,9 +6,9 @@ import type { RequestContext } from '../request-context.js';
 /** The most queues of commands that one stream reports on. */
 const CLIENTS_MAX = 256;
 
-/** Reads the body of `POST sync`. Its queries are checked later, each by itself. */
+/** Reads the body of `POST sync`. Its definitions are checked later, and so is each of its queries. */
 export async function readSyncRequest(context: RequestContext): Promise<SyncRequest> {
-  const body = fieldsOf(await context.json(), '', ['subscriptions', 'resume', 'clients', 'user']);
+  const body = fieldsOf(await context.json(), '', ['subscriptions', 'resume', 'clients', 'user', 'definitions']);
   const { subscriptions, resume, clients = [], user } = body;
   context.checkUser(user);
   if (!Array.isArray(subscriptions)) throw badRequest('subscriptions', 'must be a list of queries');

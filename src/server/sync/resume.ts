@@ -2,8 +2,7 @@ import { clock } from '../../fsm/clock.js';
 import { MemoirError } from '../../index.js';
 import type { Position } from '../../index.js';
 import type { SyncResume } from '../../protocol/sync.js';
-import type { Rights } from '../access/rights.js';
-import { UserQuery } from '../access/user-query.js';
+import type { UserQuery } from '../access/user-query.js';
 import { ProblemError } from '../http/problems.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import type { RequestContext } from '../request-context.js';
@@ -36,14 +35,14 @@ export function canResumeFrom({ lineage, offset }: Position, store: ReadParts['s
 export async function heldRows(
   parts: ResumeParts,
   resume: SyncResume,
-  rights: Rights,
+  queryOf: (data: unknown) => UserQuery,
   context: RequestContext,
 ): Promise<HeldRows | undefined> {
   const { store, limits, turns, tokens, encoder } = parts;
   if (resume.subscriptions.length > limits.subscriptionsPerConnection) return undefined;
   const queries = resume.subscriptions.map((data) => {
     try {
-      return new UserQuery(data, rights, limits);
+      return queryOf(data);
     } catch {
       return undefined;
     }

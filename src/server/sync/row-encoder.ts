@@ -1,12 +1,14 @@
 import { toWire } from '../../protocol/wire-values.js';
 import type { Selection } from '../../query.js';
 import type { Row } from '../access/policy.js';
-import { without, type Rights } from '../access/rights.js';
+import { without } from '../access/rights.js';
+import type { UserQuery } from '../access/user-query.js';
 
 /** A row as clients get it. */
 export interface EncodedRow {
   /** Unique among the rows of all tables. */
   readonly id: string;
+  /** The client's name for it. */
   readonly table: string;
   /** The JSON of its key, and of its visible fields. */
   readonly key: string;
@@ -16,22 +18,28 @@ export interface EncodedRow {
 
 export type EncodeRow = (row: Row) => EncodedRow;
 
-/** Encodes a stored row once for all subscriptions that hide the same fields. */
+/** Encodes a stored row once for all subscriptions that hide the same fields, and have the same definition. */
 export class RowEncoder {
   readonly #caches = new Map<string, WeakMap<Row, EncodedRow>>();
 
   /** Returns the encoder for the results of a part of a `rowSelection`. */
-  for({ table, with: included }: Selection, rights: Rights): EncodeRow {
+  for({ table, with: included }: Selection, query: UserQuery): EncodeRow {
+    const { rights } = query;
+    const translation = query.translationOf(table);
+    const hidden = translation?.hidden(rights);
+    const mayLack = (field: string): boolean => hidden!.includes(field);
     const omitted = [...rights.of(table).hidden, ...included.map(({ name }) => name)];
-    const name = JSON.stringify([table, omitted]);
+    const name = JSON.stringify([table, omitted, translation?.key]);
     return (row) => {
       let cache = this.#caches.get(name);
       if (cache === undefined) this.#caches.set(name, (cache = new WeakMap()));
       let encoded = cache.get(row);
       if (encoded === undefined) {
         const key = JSON.stringify(toWire(rights.keyOf(table, row)));
-        const text = JSON.stringify(toWire(without(row, omitted)));
-        cache.set(row, (encoded = { id: key + table, table, key, text, hash: hashOf(text) }));
+        const visible = without(row, omitted);
+        const text = JSON.stringify(toWire(translation?.translate(visible, mayLack) ?? visible));
+        encoded = { id: key + table, table: translation?.name ?? table, key, text, hash: hashOf(text) };
+        cache.set(row, encoded);
       }
       return encoded;
     };

@@ -1,6 +1,6 @@
 import type { Selection } from '../../query.js';
 import type { Row } from '../access/policy.js';
-import type { Rights } from '../access/rights.js';
+import type { UserQuery } from '../access/user-query.js';
 import type { EncodedRow, EncodeRow, RowEncoder } from './row-encoder.js';
 
 /** A part of a `rowSelection`. */
@@ -24,9 +24,9 @@ export class RowSet {
   readonly #root: Part;
   #result: readonly unknown[] = [];
 
-  constructor(selection: Selection, rights: Rights, encoder: RowEncoder) {
+  constructor(selection: Selection, query: UserQuery, encoder: RowEncoder) {
     const partOf = (one: Selection): Part => ({
-      encode: encoder.for(one, rights),
+      encode: encoder.for(one, query),
       related: one.with.map((included) => [included.name, partOf(included)]),
     });
     this.#root = partOf(selection);
@@ -59,6 +59,15 @@ export class RowSet {
 
   settle(): void {
     (this.#before ??= new Map()).clear();
+  }
+
+  /** Drops all rows, also after a `replace` that has thrown halfway. */
+  clear(): void {
+    for (const id of this.#rows.keys()) this.#touch(id);
+    this.#rows.clear();
+    this.#uses.clear();
+    this.#result = [];
+    this.checksum = 0;
   }
 
   replace(result: readonly unknown[]): void {

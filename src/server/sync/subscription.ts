@@ -40,10 +40,9 @@ export class Subscription {
     meter: WorkMeter,
     parts: SubscriptionParts,
   ) {
-    const { rights } = query;
     const asRows = isServedAsRows(query.selection);
-    const selection = asRows ? rowSelection(query.selection, rights.policy) : query.selection;
-    this.rows = asRows ? new RowSet(selection, rights, parts.encoder) : undefined;
+    const selection = asRows ? rowSelection(query.selection, query.rights.policy) : query.selection;
+    this.rows = asRows ? new RowSet(selection, query, parts.encoder) : undefined;
     this.#parts = parts;
     this.#live = parts.store
       .live(query.guarded({ selection, meter }), { equal: () => false, label: 'sync' })
@@ -65,7 +64,7 @@ export class Subscription {
       this.#apply(emitted.value);
     } catch (error) {
       this.stop();
-      this.rows?.replace([]);
+      this.rows?.clear();
       this.result = undefined;
       this.problem = this.#parts.report(error);
       this.hasNews = true;
@@ -99,7 +98,7 @@ export class Subscription {
 export function rowsIn(view: object, query: UserQuery, encoder: RowEncoder): RowSet | undefined {
   if (!isServedAsRows(query.selection)) return undefined;
   const selection = rowSelection(query.selection, query.rights.policy);
-  const rows = new RowSet(selection, query.rights, encoder);
+  const rows = new RowSet(selection, query, encoder);
   fill(rows, query.guarded({ selection })(view), query);
   return rows;
 }

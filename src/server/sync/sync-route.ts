@@ -3,8 +3,19 @@ import { UserQuery } from '../access/user-query.js';
 import type { Reply } from '../http/exchange.js';
 import { refTo, type Schemas } from '../openapi/json-schema.js';
 import type { ReadParts } from '../reads/read-parts.js';
-import { jsonOf, listOf, OBJECT, objectOf, querySchema, rowSchema, TEXT } from '../reads/schemas.js';
+import {
+  DEFINITIONS,
+  jsonOf,
+  listOf,
+  OBJECT,
+  objectOf,
+  querySchema,
+  rowSchema,
+  TEXT,
+  VERSIONS,
+} from '../reads/schemas.js';
 import { NDJSON, streamReply } from '../reads/stream-formats.js';
+import { ClientTables } from '../releases/client-tables.js';
 import type { RequestContext } from '../request-context.js';
 import type { JsonObject, Route } from '../route.js';
 import type { Slot } from './channel.js';
@@ -29,21 +40,23 @@ export function syncRoute(reads: ReadParts, secret: unknown): Route {
 
 async function open(parts: ResumeParts, hub: Hub, context: RequestContext): Promise<Reply> {
   const { store, policy, limits, turns } = parts;
-  const { subscriptions, resume, clients = [] } = await readSyncRequest(context);
+  const { subscriptions, resume, clients = [], definitions } = await readSyncRequest(context);
+  const client = ClientTables.read(definitions, parts);
   const rights = new Rights(policy, context.user);
+  const queryOf = (data: unknown): UserQuery => new UserQuery(data, rights, limits, client);
   hub.enter(context);
-  const held = resume && (await heldRows(parts, resume, rights, context));
+  const held = resume && (await heldRows(parts, resume, queryOf, context));
   const slotOf = (data: unknown): Slot => {
     let query: UserQuery;
     try {
-      query = new UserQuery(data, rights, limits);
+      query = queryOf(data);
     } catch (error) {
       return hub.report(error);
     }
     return hub.subscribe(query, context);
   };
   const slots = await Promise.all(subscriptions.map((data) => turns.run(context, () => slotOf(data))));
-  const connection = new Connection(context, clients);
+  const connection = new Connection(context, clients, client?.versions);
   await turns.run(context, () => {
     // Again, since an erasure may have come in between.
     hub.join(connection, slots, held && canResumeFrom(held.position, store) ? held.sets : undefined);
@@ -55,13 +68,15 @@ function operationOf({ policy }: ReadParts, schemas: Schemas): JsonObject {
   const mapOf = (values: JsonObject): JsonObject => ({ ...OBJECT, additionalProperties: values });
   const subscriptions = listOf(querySchema(policy, schemas));
   const resume = objectOf({ owner: TEXT, token: TEXT, subscriptions });
-  const request = { subscriptions, resume, clients: listOf(TEXT), user: { type: ['string', 'number'] } };
+  const user = { type: ['string', 'number'] };
+  const request = { subscriptions, resume, clients: listOf(TEXT), user, definitions: DEFINITIONS };
   const served = listOf({ enum: ['rows', 'result', 'failed'] });
+  const start = { owner: TEXT, served, hidden: mapOf(listOf(TEXT)), versions: VERSIONS };
   const message = {
     type: { enum: ['state', 'delta', 'heartbeat', 'error'] },
     position: refTo('Position'),
     token: TEXT,
-    start: objectOf({ owner: TEXT, served, hidden: mapOf(listOf(TEXT)) }),
+    start: objectOf(start, ['owner', 'served', 'hidden']),
     put: mapOf(listOf(rowSchema(policy, schemas))),
     delete: mapOf(listOf(listOf({}))),
     results: OBJECT,

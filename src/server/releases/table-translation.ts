@@ -1,0 +1,65 @@
+import { digestOfText, type Described, type WireTable } from '../../protocol/definitions.js';
+import { ValueTranslation } from '../../protocol/value-translation.js';
+import type { Row } from '../access/policy.js';
+import type { Rights } from '../access/rights.js';
+import { definitionsDiffer } from '../http/problems.js';
+import { checkDescription } from './read-definitions.js';
+import type { ServedDefinition } from './served-definitions.js';
+
+/** A table of a client, and the server's table that it stands for. */
+export class TableTranslation {
+  /** As the client has it. */
+  readonly definition: Described;
+  readonly values: ValueTranslation;
+  /** Equal for clients that get the same rows. The server computes it, because users share subscriptions by it. */
+  readonly key: string;
+  readonly #hasSameRows: boolean;
+  readonly #version: number | undefined;
+
+  /** @param wire has a description, unless its digest is the server's */
+  constructor(
+    readonly name: string,
+    wire: WireTable,
+    readonly served: ServedDefinition,
+  ) {
+    this.#hasSameRows = wire.digest === served.digest;
+    this.#version = wire.version;
+    this.definition = this.#hasSameRows ? served.table : checkDescription(name, wire.description!);
+    this.key = JSON.stringify([name, served.name, this.#hasSameRows ? '' : digestOfText(wire.description!)]);
+    this.values = ValueTranslation.ofRows(this.definition.shape, served.table.shape, {
+      formerNamesOf: served.history.formerNamesOf,
+      misfit: (path) => definitionsDiffer([name, ...path].join('.')),
+    });
+  }
+
+  /** True if there is nothing to translate, and nothing to refuse. */
+  get isSame(): boolean {
+    return this.#hasSameRows && this.name === this.served.name && this.#hasSameVersion;
+  }
+
+  /** After a `migrate` step, the same fields can have another meaning. */
+  get #hasSameVersion(): boolean {
+    return this.#version === undefined || this.#version === this.served.history.version;
+  }
+
+  /** @throws `ProblemError` if the client can get no row of the table */
+  check(): void {
+    if (!this.#hasSameVersion || !this.areSameFields(this.definition.primaryKey, this.served.table.primaryKey))
+      throw definitionsDiffer(this.name);
+  }
+
+  areSameFields(ofClient: readonly string[], ofServer: readonly string[]): boolean {
+    const isSame = (name: string, i: number): boolean => this.values.serverNameOf(name) === ofServer[i];
+    return ofClient.length === ofServer.length && ofClient.every(isSame);
+  }
+
+  /** The client's names of the fields that are hidden from a user. Those that the client lacks are not named. */
+  hidden(rights: Rights): readonly string[] {
+    return rights.of(this.served.name).hidden.flatMap((name) => this.values.clientNameOf(name) ?? []);
+  }
+
+  /** @param row without its hidden fields @throws `ProblemError` if it does not fit the client's definition */
+  translate(row: Row, mayLack: (name: string) => boolean): Row {
+    return this.#hasSameRows ? row : (this.values.translate(row, mayLack) as Row);
+  }
+}
