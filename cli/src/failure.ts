@@ -9,6 +9,7 @@ export const EXIT = {
   damaged: 4,
   locked: 5,
   refused: 6,
+  unsafe: 7,
   interrupted: 130,
 } as const;
 
@@ -20,6 +21,7 @@ export const EXIT_CODES = `Exit codes:
   4  the data are damaged
   5  another process has the folder open for writing
   6  rows were refused, or have changed since the batch that undo should restore
+  7  going back from a release, or running it beside the one before, is not safe
   130  interrupted`;
 
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT];

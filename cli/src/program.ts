@@ -9,6 +9,7 @@ import { importCommand } from './commands/import.js';
 import { infoCommand } from './commands/info.js';
 import { lockCommand } from './commands/lock.js';
 import { logCommand } from './commands/log.js';
+import { planCommand } from './commands/plan.js';
 import { repairCommand } from './commands/repair.js';
 import { rowsCommand } from './commands/rows.js';
 import { sqlCommand } from './commands/sql.js';
@@ -30,6 +31,7 @@ const COMMANDS = [
   exportCommand,
   importCommand,
   undoCommand,
+  planCommand,
   verifyCommand,
   repairCommand,
   compactCommand,

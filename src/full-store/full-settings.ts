@@ -4,7 +4,12 @@ import { effectsOf } from '../features/effects/effect.js';
 import type { EffectSettings } from '../features/effects/effects-feature.js';
 import { withOutboxTables } from '../features/effects/outbox-tables.js';
 import { Outbox } from '../features/effects/outbox.js';
-import { encodingSettings, markMigrated, type EncodingSettings } from '../features/encoding/encoding-feature.js';
+import {
+  encodingSettings,
+  markMigrated,
+  withHistory,
+  type EncodingSettings,
+} from '../features/encoding/encoding-feature.js';
 import { erasureSettings, type ErasureSettings } from '../features/erasure/erasure-parts.js';
 import { eventDefinitionsOf } from '../features/events/event.js';
 import type { EventSettings } from '../features/events/events-feature.js';
@@ -96,10 +101,12 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
   const effects = defined.outbox?.effects ?? [];
   const handlers = effects.flatMap(({ name, handlers: on }) => Array.from(on.keys(), (type) => [name, type] as const));
   const own = { ...currentSchema(defined), handlers, hasUpgrades: upgrades.length > 0 };
+  const releases = defined.machine === undefined ? new Releases(own) : undefined;
   return {
     ...core,
     ...defined,
-    releases: defined.machine === undefined ? new Releases(own) : undefined,
+    definitions: withHistory(defined.definitions, own, releases),
+    releases,
     isReadOnly,
     snapshot,
     stateHash,

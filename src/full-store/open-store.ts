@@ -1,4 +1,3 @@
-import { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import { dropSnapshotsAfterHead } from '../features/snapshots/newest-snapshot.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
 import { refuseStoredTables } from '../features/events/stored-definitions.js';
@@ -7,31 +6,20 @@ import type { Tables } from '../codecs/definitions/table-types.js';
 import type { SharedLogPlan } from '../log/blocks/shared-log.js';
 import type { LogPlan } from '../log/byte-log.js';
 import { limitOrDefault } from '../store/store-settings.js';
-import { retentionOf } from './archive/retention-limit.js';
 import type { ReadableStore } from './types/readable-store.js';
-import { DurableWriter } from './writers/durable-writer.js';
-import { SnapshotSchedule } from './writers/snapshot-schedule.js';
 import { SyncWriter } from './writers/sync-writer.js';
-import { NamedConsumers } from '../features/consumers/named-consumers.js';
 import { checkPlan, openLog, settingsWith } from './open-log.js';
 import { readOnlyStore, durableStore } from './compose-store.js';
 import type { Projection, TablesOf } from '../features/projections/definition/projection-types.js';
-import { ProjectionRebuilder } from '../features/projections/projection-rebuilder.js';
 import { followLog } from './replication/log-follower.js';
-import { platform } from '../platform/platform.js';
 import { initializeLog } from './recovery/initialize-log.js';
-import { recoverStore } from './recovery/recover-store.js';
-import { CommitQueue, type CommitQueueParts } from '../txn/commit/commit-queue.js';
 import type { AnyStore, DurableStore, SyncStore } from './types/writable-store.js';
 import type { OpenOptions, SyncOptions } from './types/options.js';
 import type { SharedStore } from './types/shared-store.js';
 import { openSharedStore } from './sharing/open-shared-store.js';
-import { AppendedLog } from '../features/erasure/erasure-log.js';
 import type { FollowingOptions, FollowingStore } from './types/following-store.js';
-import { checkReferencesInSlices } from '../features/references/check-stored-references.js';
 import { pendingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
-import { runUpgrades } from '../features/upgrades/run-upgrades.js';
-import { recordRelease } from '../features/encoding/log-history.js';
+import { prepareStore } from './prepare-store.js';
 
 /**
  * Opens a store whose log several processes share, such as `etcdLog({ endpoints, name })` from `memoir/log/etcd`. All
@@ -173,40 +161,11 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
     if (settings.snapshot !== undefined) await initializeLog(settings.snapshot, settings, durableLog);
     if (durableLog.warning !== undefined) settings.onError(durableLog.warning);
     await dropSnapshotsAfterHead(durableLog);
-    const { idWindow, stateHash } = settings;
-    const appendedLog = new AppendedLog(durableLog, sync);
-    const appendSync: CommitQueueParts['appendSync'] = (...entry) => appendedLog.appendSync(...entry);
-    const queueParts = {
-      durableLog: appendedLog,
-      pendingBytesMax: pendingLimit,
-      randomId: platform.lineage,
-      ...(sync && { appendSync }),
-    };
-    let queue: CommitQueue | undefined;
-    const metadata = new StoredMetadata(idWindow, stateHash);
-    const consumers = durableLog.positions && (await NamedConsumers.load(durableLog.positions, durableLog));
-    const schedule = new SnapshotSchedule(plan.snapshotEvery ?? (durableLog.history === undefined ? {} : undefined));
-    const { parts, archive } = await recoverStore({
-      settings,
-      durableLog,
-      consumers,
-      schedule,
-      retainsAll: () => retentionOf(settings, metadata, { log: durableLog, plan }) === 'all',
-      allMetadata: [metadata, new StoredMetadata(idWindow, false, metadata)],
-      createCommitter: (init) => (queue = new CommitQueue({ ...init, ...queueParts })),
-    });
-    parts.streamState.checkOption();
-    const writer = new DurableWriter({ parts, archive, queue: queue!, durableLog, appendedLog, schedule, plan });
-    await writer.markLog();
-    await runUpgrades({ parts, writer, log: durableLog, schedule });
-    settings.releases?.open();
-    // Those of a snapshot were checked before it was written to the log.
-    if (settings.snapshot === undefined) await checkReferencesInSlices(parts.engine, settings);
-    await new ProjectionRebuilder(parts, writer).rebuildStale();
-    await recordRelease(durableLog, parts.written().schema, false);
+    const how = { plan, pendingBytesMax: pendingLimit, sync };
+    const { parts, queue, writer, consumers } = await prepareStore(settings, durableLog, how);
     writer.start();
     consumers?.start();
-    return durableStore(parts, sync ? new SyncWriter(parts, queue!, writer) : writer, consumers);
+    return durableStore(parts, sync ? new SyncWriter(parts, queue, writer) : writer, consumers);
   } catch (error) {
     // The caller gets the first error.
     await durableLog.close().catch(() => undefined);

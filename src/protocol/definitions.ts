@@ -8,6 +8,9 @@ import { definitionOf, type TableDefinition } from '../codecs/definitions/table.
 import { shapeOf } from '../codecs/shapes/shape-from-codec.js';
 import type { Codec } from '../codecs/values/codec.js';
 
+/** What a store knows about earlier releases of a table. */
+export type TableHistory = ReturnType<NonNullable<TableDefinition['history']>>;
+
 /** What a client says about one of its tables. */
 export interface WireTable {
   readonly digest: string;
@@ -43,7 +46,7 @@ export function describeTable(name: string, table: Table): WireTable {
   return {
     digest: digestOfTable(definition),
     aliases: aliases.length === 0 ? undefined : aliases,
-    description: JSON.stringify({ primaryKey, references, shape }, [...PROPERTIES, 'aliases']),
+    description: JSON.stringify({ primaryKey, references, shape }, [...PROPERTIES, 'aliases', 'nested']),
   };
 }
 

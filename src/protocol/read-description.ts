@@ -46,7 +46,10 @@ function withAliases(shape: Shape, json: unknown): Shape {
 
 function readField({ name, shape, optional }: FieldShape, json: Json): FieldShape {
   const aliases = readNames(json['aliases'] ?? []);
-  return { name: readName(name), shape: withAliases(shape, json['shape']), optional, aliases };
+  const nested = ((json['nested'] ?? []) as readonly (readonly [unknown, Json])[]).map(
+    ([path, options]) => [String(path), { aliases: readNames(options['aliases'] ?? []) }] as const,
+  );
+  return { name: readName(name), shape: withAliases(shape, json['shape']), optional, aliases, nested };
 }
 
 function readNames(json: unknown): readonly string[] {

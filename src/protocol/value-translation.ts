@@ -16,6 +16,11 @@ export interface TranslationParts {
   readonly misfit: (path: Path) => Error;
 }
 
+interface Parts extends TranslationParts {
+  /** The client's options of fields within others, by their paths. */
+  readonly nested: ReadonlyMap<string, { readonly aliases?: readonly string[] }>;
+}
+
 /** The values that one side has at some place in its rows. */
 interface Side extends Scope {
   readonly path: Path;
@@ -34,7 +39,7 @@ interface FieldNames {
 export class ValueTranslation {
   readonly #client: Side;
   readonly #server: Side;
-  readonly #parts: TranslationParts;
+  readonly #parts: Parts;
   /** The client's kinds of shapes, the values of its enums, and its records. */
   readonly #kinds: ReadonlySet<string>;
   readonly #literals: ReadonlySet<unknown>;
@@ -46,10 +51,11 @@ export class ValueTranslation {
 
   static ofRows(client: Shape, server: Shape, parts: TranslationParts): ValueTranslation {
     const sideOf = (shape: Shape): Side => ({ ...scopeOf([shape], namedShapes(shape)), path: [] });
-    return new ValueTranslation(sideOf(client), sideOf(server), parts);
+    const nested = new Map(fieldsOf(sideOf(client)).flatMap((field) => field.nested ?? []));
+    return new ValueTranslation(sideOf(client), sideOf(server), { ...parts, nested });
   }
 
-  private constructor(client: Side, server: Side, parts: TranslationParts) {
+  private constructor(client: Side, server: Side, parts: Parts) {
     this.#client = client;
     this.#server = server;
     this.#parts = parts;
@@ -147,7 +153,9 @@ export class ValueTranslation {
 
   #fieldNames(): FieldNames {
     if (this.#names !== undefined) return this.#names;
-    const client = new Map(fieldsOf(this.#client).map(({ name, aliases = [] }) => [name, aliases]));
+    const client = new Map<string, readonly string[]>();
+    for (const { name, aliases = [] } of fieldsOf(this.#client))
+      client.set(name, this.#parts.nested.get([...this.#client.path, name].join('.'))?.aliases ?? aliases);
     const server = new Map<string, readonly string[]>();
     if (hasAnyKeys(this.#server)) for (const name of client.keys()) server.set(name, []);
     for (const { name } of fieldsOf(this.#server))

@@ -15,7 +15,7 @@ export function createRoutes(served: object, parts: ServerParts, options: AnySer
   const routes: Route[] = [];
   if (options.commands !== undefined) routes.push(commandsRoute(served, parts, options));
   const policy = new Policy(parts.store, options);
-  const reads = { ...parts, policy, definitions: servedDefinitions(parts.store, policy), turns: new Turns() };
+  const reads = { ...parts, policy, definitions: servedDefinitions(policy), turns: new Turns() };
   routes.push(queryRoute(reads), historyRoute(reads), changesRoute(reads), eventsRoute(reads));
   routes.push(syncRoute(reads, options.secret));
   return [...routes, openApiRoute(routes, options.openApi)];

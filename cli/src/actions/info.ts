@@ -1,9 +1,8 @@
-import { describeSchema, storedDefinitions } from 'memoir';
 import type { LogSummary, LogWriter } from 'memoir/log/file';
 
 import { formatBytes, sizeOf } from '../output/byte-size.js';
-import { inspectFolder, schemasOf } from '../data/folder.js';
-import { fieldsOf, parseSchema, type StoreSchema } from '../data/schema.js';
+import { inspectFolder, storedSchema } from '../data/folder.js';
+import { fieldsOf, type StoreSchema } from '../data/schema.js';
 import { printable, type Terminal } from '../output/terminal.js';
 
 export async function runInfo(
@@ -12,18 +11,8 @@ export async function runInfo(
   { json = false }: { readonly json?: boolean },
 ): Promise<void> {
   const summary = await inspectFolder(dir);
-  const texts = schemasOf(summary);
-  const schema = texts.length === 0 ? { tables: [], events: [] } : readSchemas(texts);
+  const schema = storedSchema(summary);
   await terminal.write(json ? `${JSON.stringify(asJson(summary, schema))}\n` : asText(summary, schema));
-}
-
-/** Definitions that cannot be joined are those of a table whose key has changed: then the newest ones. */
-function readSchemas(texts: readonly string[]): StoreSchema {
-  try {
-    return parseSchema(describeSchema(storedDefinitions(texts)));
-  } catch {
-    return parseSchema(texts.at(-1)!);
-  }
 }
 
 function asJson(summary: LogSummary, { tables, events }: StoreSchema): unknown {

@@ -5,7 +5,7 @@ import { inspector, serveInspector, type InspectorHandler, type SqlRunner } from
 
 import { failureOf } from '../error-report.js';
 import { isMemoirError } from '../failure.js';
-import { inspectFolder, schemasOf } from '../data/folder.js';
+import { inspectFolder, storedSchema } from '../data/folder.js';
 import { Source } from '../data/source.js';
 import type { Terminal } from '../output/terminal.js';
 
@@ -111,6 +111,6 @@ async function openFolder(terminal: Terminal, dir: string, { keep, definitions }
   return { store, handler: inspector(store, { title: dir, sql }), schema: schemaText(source.summary) };
 }
 
-function schemaText(summary: Parameters<typeof schemasOf>[0]): string {
-  return schemasOf(summary).join('\n');
+function schemaText(summary: Parameters<typeof storedSchema>[0]): string {
+  return JSON.stringify(storedSchema(summary));
 }

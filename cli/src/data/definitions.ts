@@ -43,12 +43,15 @@ export const OWN_LIBRARY: Library = { memoir, files };
 
 const NAMES = ['tables', 'events', 'projections', 'migrate'] as const;
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
+/** What else decides how a release opens a log. */
+const NAMES_TO_PLAN = ['drop', 'effects', 'streamsAsState'] as const;
 
 /** Loads the definitions that a module of the program exports, with its copy of memoir. */
 export async function loadDefinitions(path: string): Promise<{
   readonly library: Library;
   readonly definitions: Definitions;
   readonly toWrite: WriteDefinitions;
+  readonly toPlan: WriteDefinitions;
 }> {
   const file = resolve(path);
   const module = await importFile<Readonly<Record<string, unknown>>>(file).catch((error: unknown) => {
@@ -63,13 +66,13 @@ export async function loadDefinitions(path: string): Promise<{
     throw new Failure(
       EXIT.usage,
       `${path} exports no "tables": export what the program passes to openStore, that is tables and, if it has them, ` +
-        'events, projections, migrate, upgrades and limits',
+        'events, projections, migrate, upgrades, drop and limits',
     );
   const pick = (names: readonly string[]): object =>
     Object.fromEntries(names.filter((name) => exported[name] !== undefined).map((name) => [name, exported[name]]));
   const definitions = pick(NAMES) as Definitions;
   const toWrite = { ...definitions, ...pick(NAMES_TO_WRITE) };
-  return { library: await libraryFor(file), definitions, toWrite };
+  return { library: await libraryFor(file), definitions, toWrite, toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) } };
 }
 
 async function libraryFor(file: string): Promise<Library> {

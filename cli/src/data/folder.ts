@@ -1,9 +1,11 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
+import { describeSchema, storedDefinitions } from 'memoir';
 import { fileLog, type LogSummary } from 'memoir/log/file';
 
 import { EXIT, Failure } from '../failure.js';
+import { parseSchema, type StoreSchema } from './schema.js';
 
 const DATA_FILE = /^(log|snapshot)-\d{16}\.avro$/;
 
@@ -36,8 +38,23 @@ async function elsewhere(dir: string): Promise<string> {
   return ': none of its files is called log-….avro or snapshot-….avro';
 }
 
-/** The schemas of the files, each once, in the order in which they were first written. */
-export function schemasOf({ files }: LogSummary): readonly string[] {
-  const written = files.filter(({ schema }) => schema !== undefined);
-  return [...new Set(written.toSorted((a, b) => a.offset - b.offset).map(({ schema }) => schema!))];
+/** The files with a schema, in the order in which they were written. Of those with the same, only the first. */
+export function filesWithSchemas({ files }: LogSummary): LogSummary['files'] {
+  const distinct = new Map<string, LogSummary['files'][number]>();
+  for (const file of files.toSorted((a, b) => a.offset - b.offset)) {
+    const text = `${file.schema} ${file.history}`;
+    if (file.schema !== undefined && !distinct.has(text)) distinct.set(text, file);
+  }
+  return [...distinct.values()];
+}
+
+/** One schema for all files. If none fits them, because the key of a table has changed, it is the newest one. */
+export function storedSchema(summary: LogSummary): StoreSchema {
+  const files = filesWithSchemas(summary);
+  if (files.length === 0) return { tables: [], events: [] };
+  try {
+    return parseSchema(describeSchema(storedDefinitions(files)));
+  } catch {
+    return parseSchema(files.at(-1)!.schema!);
+  }
 }

@@ -11,7 +11,7 @@ import type { FileLogPlan, LogSummary } from 'memoir/log/file';
 
 import { loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
 import { EXIT, Failure } from '../failure.js';
-import { inspectFolder, schemasOf } from './folder.js';
+import { filesWithSchemas, inspectFolder, storedSchema } from './folder.js';
 import { withHistory } from './log-with-history.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { offsetAtTime } from './offset-at-time.js';
@@ -47,9 +47,9 @@ export class Source {
   /** @param program the module with the program's definitions */
   static async open(terminal: Terminal, dir: string, program: string | undefined): Promise<Source> {
     const summary = await inspectFolder(dir);
-    const schemas = schemasOf(summary);
-    if (schemas.length === 0) throw new Failure(EXIT.unreadable, `${dir} has no batches yet`);
-    const own = (): Definitions => OWN_LIBRARY.memoir.storedDefinitions(schemas);
+    const files = filesWithSchemas(summary);
+    if (files.length === 0) throw new Failure(EXIT.unreadable, `${dir} has no batches yet`);
+    const own = (): Definitions => OWN_LIBRARY.memoir.storedDefinitions(files);
     return new Source(
       terminal,
       summary,
@@ -156,10 +156,7 @@ type TablesOfRows = Readonly<Record<string, { scan(): Iterable<Row> } | undefine
 
 /** The tables of projections, which a program's own definitions describe only in the files. */
 function derivedTables(summary: LogSummary, known: readonly TableSchema[]): readonly TableSchema[] {
-  const names = new Set(known.map(({ name }) => name));
-  const stored = schemasOf(summary).flatMap((text) => parseSchema(text).tables);
-  const newest = new Map(stored.map((table) => [table.name, table]));
-  return [...newest.values()].filter(({ name }) => !names.has(name));
+  return storedSchema(summary).tables.filter(({ name }) => !known.some((table) => table.name === name));
 }
 
 function parseTime(text: string): number {

@@ -12,6 +12,7 @@ import type { Schema } from '../standard-schema/standard-types.js';
 import { hasMutableValues, type Shape } from '../shapes/shape.js';
 import type { ReferenceDefinition } from './reference-types.js';
 import type { Quota, Table, TableOptions } from './table-types.js';
+import type { TableHistory } from './table-history.js';
 
 /** The checked options of a table that the core only carries, and does not enforce. */
 export interface TableConstraints {
@@ -44,6 +45,8 @@ export interface TableDefinition extends TableConstraints {
   readonly isMeasured?: boolean;
   /** True if older rows are migrated, which may change their keys and so make two rows collide. */
   readonly isMigrated?: boolean;
+  /** Set by a store that converts older data. */
+  readonly history?: () => TableHistory;
 }
 
 const definitions = new WeakMap<object, TableDefinition>();

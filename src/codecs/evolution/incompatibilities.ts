@@ -54,13 +54,8 @@ export function canReadTable(mapping: SchemaMapping, name: string): boolean {
 function tableFaults(mapping: SchemaMapping, written: TableSchema, now: CurrentTableSchema): readonly string[] {
   const faults = rowFaults(mapping, written, now);
   if (written.version !== now.version) return faults;
-  const writer = mapping.asWritten(written);
-  const reader = mapping.asDefined(now);
-  const isSameField = (name: string, i: number): boolean => {
-    const stored = writer.root.fields.get(written.primaryKey[i]!);
-    return stored !== undefined && sourceIds(reader, reader.root.fields.get(name)!).includes(writer.idAt(stored));
-  };
-  if (written.primaryKey.length === now.primaryKey.length && now.primaryKey.every(isSameField)) return faults;
+  const sides = { writer: mapping.asWritten(written), reader: mapping.asDefined(now) };
+  if (isSameKey(sides, written.primaryKey, now.primaryKey)) return faults;
   return [
     `the primary key changed from (${written.primaryKey.join(', ')}) to (${now.primaryKey.join(', ')})`,
     ...faults,
@@ -77,12 +72,27 @@ function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSc
   // So are rows that a later definition has written, and those whose type does not say what they have.
   const isCheckedByRow = writer.release >= reader.release || hasUnknownField(written.row);
   if (isCheckedByRow && (now as CurrentTableSchema).isDerived !== true) return [];
-  const matcher = matcherAt({ writer, reader }, writer.root, reader.root);
-  return shapeIncompatibilities(written.row, now.row, 'primaryKey' in now ? 'row' : 'data', matcher);
+  return typeFaults({ writer, reader }, 'primaryKey' in now ? 'row' : 'data');
+}
+
+type Sides = Readonly<Record<'writer' | 'reader', PlacedDefinition>>;
+
+/** Why values of the writer's types may not fit the reader's. @param what the first part of the paths */
+export function typeFaults(sides: Sides, what: string): readonly string[] {
+  const { writer, reader } = sides;
+  return shapeIncompatibilities(writer.row, reader.row, what, matcherAt(sides, writer.root, reader.root));
+}
+
+export function isSameKey({ writer, reader }: Sides, stored: readonly string[], own: readonly string[]): boolean {
+  const isSameField = (name: string, i: number): boolean => {
+    const position = writer.root.fields.get(stored[i]!);
+    return position !== undefined && sourceIds(reader, reader.root.fields.get(name)!).includes(writer.idAt(position));
+  };
+  return stored.length === own.length && own.every(isSameField);
 }
 
 /** Matches fields by their identities. */
-function matcherAt(sides: Record<'writer' | 'reader', PlacedDefinition>, outer: Position, own: Position): FieldMatcher {
+function matcherAt(sides: Sides, outer: Position, own: Position): FieldMatcher {
   const { writer, reader } = sides;
   return (field, from, to) => {
     const stored = outer.ownerOf(from).fields;

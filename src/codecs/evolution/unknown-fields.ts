@@ -7,7 +7,12 @@ import { getOwn, plainObjectClass, setOwn } from '../values/plain-data.js';
 import { unknownValuesOf, withUnknownValues, type UnknownValue } from './unknown-values.js';
 
 /** The field in which a row stores the values that its writer does not define, each as `[path, id, value]`. */
-const UNKNOWN_FIELD = { name: 'memoir.unknown', shape: { kind: 'plain' }, optional: true, isUnknown: true } as const;
+export const UNKNOWN_FIELD = {
+  name: 'memoir.unknown',
+  shape: { kind: 'plain' },
+  optional: true,
+  isUnknown: true,
+} as const;
 
 /** The tables of a store that have had rows with such values. Only these are written with that field. */
 export class TablesWithUnknownFields {

@@ -57,6 +57,12 @@ export class Position {
     return this.#fields;
   }
 
+  /** A field of the objects here, also if their type is recursive. */
+  field(name: string): Position | undefined {
+    const record = [...this.#records].find(({ fields }) => fields.some((field) => field.name === name));
+    return record && this.ownerOf(record).fields.get(name);
+  }
+
   #collect(given: Shape, visited: Set<Shape>): void {
     const shape = dereference(given, this.names);
     if (visited.has(shape)) return;

@@ -45,6 +45,11 @@ export class Releases {
     this.#own = own;
   }
 
+  /** The number of releases that came before this one was opened. */
+  get storedCount(): number {
+    return this.#stored.releases.length;
+  }
+
   /** Begins with the history that the schemas of a log or a snapshot have, oldest first. */
   start(schemas: readonly StoreSchema[]): void {
     this.#use(inferHistory(schemas), Math.max(0, ...schemas.map(({ record }) => record?.history.releases.length ?? 0)));

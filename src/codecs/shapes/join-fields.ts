@@ -6,13 +6,11 @@ import type { FieldShape, NamedShape, RecordShape, Shape } from './shape.js';
  * Adds the fields of `more` that `record` lacks, as optional ones. In the result, each named type is defined where it
  * first occurs; if both records use a name for different types, that of `more` is renamed.
  *
- * @param isUnknown true to mark the added fields as unknown to the program
  * @param wanted the fields of `more` to add, if not all
  */
 export function joinFields(
   record: RecordShape,
   more: RecordShape,
-  isUnknown = false,
   wanted: ReadonlySet<FieldShape> = new Set(more.fields),
 ): RecordShape {
   const own = new Set(record.fields.map(({ name }) => name));
@@ -23,7 +21,7 @@ export function joinFields(
   const names = namedShapes(more);
   const fields = added.map((field): FieldShape => {
     const shape = place(field.shape, names, texts, new Map());
-    return { name: field.name, shape, optional: true, ...(isUnknown && { isUnknown }) };
+    return { name: field.name, shape, optional: true };
   });
   return { ...record, fields: [...record.fields, ...fields] };
 }

@@ -27,6 +27,10 @@ import type { MetadataContent, StoredMetadata } from './stored-metadata.js';
 import { UnknownTables } from './unknown-tables.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { SkippedEvents } from './skipped-events.js';
+import type { TableHistory } from '../../codecs/definitions/table-history.js';
+import { addRelease } from '../../codecs/history/add-release.js';
+import { emptyHistory, type SchemaRecord } from '../../codecs/history/schema-history.js';
+import { tableHistory } from '../../codecs/history/table-history.js';
 
 /** How rows become bytes, and how rows of other definitions are read. */
 export interface EncodingSettings extends StoreDefinitions {
@@ -89,6 +93,21 @@ export function markMigrated(
       { ...definition, isMigrated: isObject(migrate) && Object.hasOwn(migrate, name) },
     ]),
   );
+}
+
+/** Lets a server ask the definitions of tables for their former names. */
+export function withHistory(
+  definitions: ReadonlyMap<string, TableDefinition>,
+  today: CurrentSchema,
+  releases: Releases | undefined,
+): ReadonlyMap<string, TableDefinition> {
+  const record = (): SchemaRecord => releases?.of() ?? addRelease(emptyHistory(), today);
+  const historyOf = (name: string): TableHistory =>
+    tableHistory(
+      today.tables.find((one) => one.name === name)!,
+      record(),
+    );
+  return new Map(Array.from(definitions, ([name, one]) => [name, { ...one, history: () => historyOf(name) }]));
 }
 
 /** Encodes old batches in memory, under the schema that is current at that time. */

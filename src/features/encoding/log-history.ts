@@ -39,6 +39,11 @@ export async function recordRelease(log: ByteLog, schema: WrittenSchema, isShare
   if (isOnly ? isShared : isNew) await log.recordSchema?.(schema);
 }
 
+/** The schema of the release that has written to a log, or opened it, last. */
+export async function newestStoredSchema(log: ReadableLog): Promise<StoreSchema | undefined> {
+  return (await newestSchema(log)) ?? (await snapshotSchema(log))?.schema;
+}
+
 async function newestSchema(log: ReadableLog): Promise<StoreSchema | undefined> {
   if (log.newestSchema !== undefined) {
     const newest = await log.newestSchema();

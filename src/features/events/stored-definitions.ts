@@ -1,8 +1,8 @@
-import { invalidDefinition, MemoirError } from '../../platform/errors.js';
+import { invalidDefinition } from '../../platform/errors.js';
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import type { Migrate } from '../../codecs/evolution/current-schema.js';
 import { joinRows } from '../../codecs/evolution/schema-resolution.js';
-import { readSchema, type RowSchema, type TableSchema } from '../../codecs/schema/store-schema.js';
+import { readSchema, type RowSchema, type StoreSchema, type TableSchema } from '../../codecs/schema/store-schema.js';
 import { codecFromShape } from '../../codecs/shapes/codec-from-shape.js';
 import { joinFields } from '../../codecs/shapes/join-fields.js';
 import { shapeToJson } from '../../codecs/shapes/shape-json.js';
@@ -12,6 +12,12 @@ import { event } from './event.js';
 import type { CodecEvents } from '../../codecs/definitions/event-types.js';
 import { plainTable } from '../../codecs/definitions/table.js';
 import type { Table, Tables } from '../../codecs/definitions/table-types.js';
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { UNKNOWN_FIELD } from '../../codecs/evolution/unknown-fields.js';
+import { inferHistory } from '../../codecs/history/add-release.js';
+import { recordFromJson } from '../../codecs/history/history-json.js';
+import type { Kind } from '../../codecs/history/schema-history.js';
+import { fittingDefinition, needsProgramError, type RecordedDefinition } from './recorded-definitions.js';
 
 /** Definitions that were read from files, to pass to `openStore` with `readOnly: true`. */
 export interface StoredDefinitions {
@@ -29,9 +35,9 @@ const storedTables = new WeakSet<Table>();
  * Creates the definitions of tables and events from the schema in a log's files, to read the log without the program
  * that wrote it. They have no indexes and no projections, so a log cannot be opened for writing with them.
  *
- * @param schemas the text that `describeSchema` returns, and that `inspect` of a log gives for each file. Of several,
- *   oldest first, the definitions fit the data of all. Rows and events are then shown as they were written: only their
- *   program knows which fields and tables it has renamed.
+ * @param schemas the text that `describeSchema` returns, or the `files` that `inspect` of a log gives. Of several, oldest
+ *   first, the definitions fit the data of all. Files know what was renamed and dropped; texts alone do not. Rows and
+ *   events from before a migration step are shown as they were written: only their program has the steps.
  * @throws `Damaged` if a text is not a schema; `SchemaIncompatible` if the primary key of a table has changed
  *
  * @example
@@ -48,21 +54,55 @@ const storedTables = new WeakSet<Table>();
  * console.log([...copy.now()['tasks']!.scan()]); // [ { id: 't1', done: false } ]
  * ```
  */
-export function storedDefinitions(schemas: string | readonly string[]): StoredDefinitions {
+export function storedDefinitions(schemas: string | readonly (string | StoredFile)[]): StoredDefinitions {
   try {
-    const all = (typeof schemas === 'string' ? [schemas] : schemas).map(readSchema);
-    const tables = byName(all.flatMap((schema) => schema.tables)).map(joinTables);
-    const events = byName(all.flatMap((schema) => schema.events ?? [])).map((types) => joinVersions(types, []));
-    return {
-      tables: Object.fromEntries(tables.map((one) => [one.name, tableOf(one)])),
-      events: Object.fromEntries(events.map((one) => [one.name, eventOf(one)])),
-      migrate: Object.fromEntries(
-        tables.flatMap(({ name, version }) => (version === 1 ? [] : [[name, stepsTo(version)]])),
-      ),
-    };
+    const all = (typeof schemas === 'string' ? [schemas] : schemas).flatMap(schemaOf);
+    if (all.every(({ record }) => record === undefined)) return joinedDefinitions(all);
+    const history = inferHistory(all);
+    const definitionsOf = (kind: Kind): readonly RecordedDefinition[] =>
+      history[kind]
+        .filter(({ dropped, versions }) => dropped === undefined && versions.length > 0)
+        .map((identity) => fittingDefinition(identity, kind, history, all));
+    return fromSchemas(
+      definitionsOf('tables') as readonly (TableSchema & RecordedDefinition)[],
+      definitionsOf('events'),
+    );
   } catch (error) {
     throw toMemoirError(error, 'the schema');
   }
+}
+
+/** What `inspect` of a log says about a file. */
+interface StoredFile {
+  readonly schema?: string;
+  readonly history?: string;
+}
+
+function schemaOf(file: string | StoredFile): readonly StoreSchema[] {
+  const { schema, history } = typeof file === 'string' ? { schema: file, history: undefined } : file;
+  if (schema === undefined) return [];
+  return [{ ...readSchema(schema), record: history === undefined ? undefined : recordFromJson(history) }];
+}
+
+function joinedDefinitions(all: readonly StoreSchema[]): StoredDefinitions {
+  const tables = byName(all.flatMap((schema) => schema.tables)).map(joinTables);
+  return fromSchemas(
+    tables,
+    byName(all.flatMap((schema) => schema.events ?? [])).map((types) => joinVersions(types, [])),
+  );
+}
+
+type Dropped = Partial<Pick<RecordedDefinition, 'dropped'>>;
+
+function fromSchemas(
+  tables: readonly (TableSchema & Dropped)[],
+  events: readonly (RowSchema & Dropped)[],
+): StoredDefinitions {
+  return {
+    tables: Object.fromEntries(tables.map((one) => [one.name, tableOf(one)])),
+    events: Object.fromEntries(events.map((one) => [one.name, eventOf(one)])),
+    migrate: Object.fromEntries(tables.flatMap((one) => (one.version === 1 ? [] : [[one.name, stepsOf(one)]]))),
+  };
 }
 
 /** Rejects tables from `storedDefinitions`. @throws `DefinitionInvalid` */
@@ -82,16 +122,18 @@ function tableOf({ row, primaryKey, bare }: TableSchema): Table {
   return made;
 }
 
-function eventOf({ row, version }: RowSchema): Codec {
-  const codec = codecFromShape(row);
-  return version === 1 ? codec : event(codec, { migrate: stepsTo(version) });
+function eventOf(type: RowSchema & Dropped): Codec {
+  const codec = codecFromShape(type.row);
+  return type.version === 1 ? codec : event(codec, { migrate: stepsOf(type) });
 }
 
-/** Steps that leave rows as they were written. */
-function stepsTo(version: number): Readonly<Record<number, (row: never) => never>> {
+/** Steps that leave rows as they were written, but for the fields that are dropped. */
+function stepsOf({ version, dropped }: RowSchema & Dropped): Readonly<Record<number, (row: Row) => Row>> {
   if (!Number.isInteger(version) || version < 1 || version > VERSION_MAX)
     throw new ValueError('Damaged', `has the version ${version}`);
-  return Object.fromEntries(Array.from({ length: version - 1 }, (_, i) => [i + 2, (row: never) => row]));
+  const stepAfter = (older: number) => (row: Row) =>
+    Object.fromEntries(Object.entries(row).filter(([name]) => dropped?.get(older)?.includes(name) !== true));
+  return Object.fromEntries(Array.from({ length: version - 1 }, (_, i) => [i + 2, stepAfter(i + 1)]));
 }
 
 /** Groups the schemas of each name, in their order. */
@@ -110,7 +152,7 @@ function joinTables(all: readonly [TableSchema, ...TableSchema[]]): TableSchema 
   const keyOf = ({ primaryKey, bare }: TableSchema): string => `(${primaryKey.join(', ')})${bare ? '' : ' as a list'}`;
   const other = all.find((one) => keyOf(one) !== keyOf(newest));
   if (other !== undefined)
-    throw incompatible(newest.name, `its primary key changed from ${keyOf(other)} to ${keyOf(newest)}`);
+    throw needsProgramError(newest.name, `its primary key changed from ${keyOf(other)} to ${keyOf(newest)}`);
   return joinVersions(all, newest.primaryKey);
 }
 
@@ -128,27 +170,19 @@ function joinVersions<T extends RowSchema>(all: readonly [T, ...T[]], key: reado
 /** Fields that the writing program did not know are as good as others. */
 function knownToAll(row: Shape): Shape {
   if (row.kind !== 'record') return row;
-  return { ...row, fields: row.fields.map(({ name, shape, optional }) => ({ name, shape, optional })) };
+  const fields = row.fields.filter(({ name }) => name !== UNKNOWN_FIELD.name);
+  return { ...row, fields: fields.map(({ name, shape, optional }) => ({ name, shape, optional })) };
 }
 
 /** A row with the fields of all versions, newest first, which hold any plain data; only the key keeps its types. */
 function plainFields(name: string, all: readonly RowSchema[], key: readonly string[]): RecordShape {
   const records = all.map(({ row }) => row).filter((row) => row.kind === 'record');
   const newest = records[0];
-  if (newest === undefined || records.length < all.length) throw incompatible(name, 'its rows changed their type');
+  if (newest === undefined || records.length < all.length) throw needsProgramError(name, 'its rows changed their type');
   const isKey = (field: FieldShape): boolean => key.includes(field.name);
-  const keyFields = joinFields({ ...newest, fields: [] }, newest, false, new Set(newest.fields.filter(isKey))).fields;
+  const keyFields = joinFields({ ...newest, fields: [] }, newest, new Set(newest.fields.filter(isKey))).fields;
   const fields = new Map(keyFields.map((field): [string, FieldShape] => [field.name, { ...field, optional: false }]));
   for (const field of records.flatMap((record) => record.fields))
     if (!fields.has(field.name)) fields.set(field.name, { name: field.name, shape: { kind: 'plain' }, optional: true });
   return { ...newest, fields: [...fields.values()] };
-}
-
-function incompatible(name: string, what: string): MemoirError {
-  const reason = `${name}: ${what}`;
-  return new MemoirError(
-    'SchemaIncompatible',
-    `the data need the definitions of the program that wrote them. ${reason}`,
-    { table: name, reasons: [reason] },
-  );
 }

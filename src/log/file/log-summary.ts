@@ -17,6 +17,7 @@ import { scanToEnd } from './recovery/torn-write.js';
 import { readShutdownMarker } from './recovery/shutdown-marker.js';
 import { FORMATS, readSegmentHeader } from './segments/segment-header.js';
 import { Segment } from './segments/segment.js';
+import { HISTORY_NOTE } from '../format/schema-notes.js';
 
 /** What a folder holds, by the names and headers of its files. */
 export interface LogSummary {
@@ -55,6 +56,8 @@ export interface FileSummary {
   readonly codec?: string;
   /** The schema of its data, as text: for `storedDefinitions`. */
   readonly schema?: string;
+  /** The history of that schema, as text, if the file has one: for `storedDefinitions`, too. */
+  readonly history?: string;
   /** Why the header cannot be read. */
   readonly fault?: string;
 }
@@ -113,7 +116,8 @@ async function summarizeFile(
       const found = { ...about, bytes, format, codec: notes.get('memoir.codec') ?? '' };
       if (Number(format) > (about.kind === 'segment' ? Number(FORMATS.at(-1)) : SNAPSHOT_FORMAT))
         return { ...found, fault: `has format ${format}, which is newer` };
-      return { ...found, schema: notes.get('memoir.schema') ?? '' };
+      const history = notes.get(HISTORY_NOTE);
+      return { ...found, schema: notes.get('memoir.schema') ?? '', ...(history !== undefined && { history }) };
     } finally {
       await file.close();
     }

@@ -7,6 +7,7 @@ import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';
 import type { ServerParts } from '../route.js';
+import type { TableHistory } from '../../protocol/definitions.js';
 
 export type Row = Readonly<Record<string, unknown>>;
 
@@ -14,7 +15,7 @@ export type Row = Readonly<Record<string, unknown>>;
 export interface ServedTable extends Described {
   readonly codec: Codec;
   readonly aliases: readonly string[];
-  readonly isMigrated?: boolean;
+  readonly history?: () => TableHistory;
   /** `to` returns the table that is referred to, and is undefined for the table itself. */
   readonly references: readonly (Described['references'][number] & { readonly to: (() => unknown) | undefined })[];
   /** True if the store takes its key as a single value. */

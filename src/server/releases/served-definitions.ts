@@ -1,7 +1,5 @@
-import { digestOfTable } from '../../protocol/definitions.js';
+import { digestOfTable, type TableHistory } from '../../protocol/definitions.js';
 import type { Policy, ServedTable } from '../access/policy.js';
-import type { ServerParts } from '../route.js';
-import { tableHistory, type TableHistory } from './table-history.js';
 
 /** A table of the server, as it is compared with that of a client. */
 export interface ServedDefinition {
@@ -20,13 +18,21 @@ export interface ServedDefinition {
 /** Only the tables with rules, so that no answer depends on the names or definitions of the others. */
 export type ServedDefinitions = ReadonlyMap<string, ServedDefinition>;
 
-export function servedDefinitions(store: ServerParts['store'], { tables }: Policy): ServedDefinitions {
+export function servedDefinitions({ tables }: Policy): ServedDefinitions {
   // A table and all definitions that a store derives from it have the same list as their primary key.
   const nameOf = (target: unknown): string | undefined =>
     [...tables].find(([, { primaryKey }]) => primaryKey === (target as ServedTable | undefined)?.primaryKey)?.[0];
   const definitions = Array.from(tables, ([name, table]): ServedDefinition => {
     const references = table.references.map((one) => ({ ...one, target: one.to ? nameOf(one.to()) : name }));
-    return { name, table, digest: digestOfTable(table), history: tableHistory(store, name), references };
+    return { name, table, digest: digestOfTable(table), history: historyOf(table), references };
   });
   return new Map(definitions.map((one) => [one.name, one]));
+}
+
+/** A table that was added at run time, or to a store of `memoir/core`, has only the aliases of its definition. */
+function historyOf({ history, aliases, shape }: ServedTable): TableHistory {
+  const fields = shape.kind === 'record' ? shape.fields : [];
+  const formerNamesOf = (path: readonly string[]): readonly string[] =>
+    fields.find(({ name }) => name === path.join('.'))?.aliases ?? [];
+  return history?.() ?? { version: 1, formerNames: aliases, formerNamesOf };
 }

@@ -1,8 +1,6 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { definitionOf, withDefinition } from '../../../src/codecs/definitions/table.js';
-import type { Shape } from '../../../src/codecs/shapes/shape.js';
 import { createStore, table } from '../../../src/index.js';
 import { describeTable } from '../../../src/protocol/definitions.js';
 import { queryOn, type Query } from '../../../src/query.js';
@@ -124,17 +122,19 @@ describe('a client of an older release', () => {
     const tablesWith = (name: string) => {
       const Place = t.strict({ [name]: t.string });
       const Site = t.strict({ id: t.string, stops: t.array(t.union([Place, t.null])), at: t.record(t.string, Place) });
-      return { sites: table(Site, { primaryKey: 'id' }) };
+      const fields = name === 'code' ? { 'stops.code': { aliases: ['zip'] }, 'at.code': { aliases: ['zip'] } } : {};
+      return { sites: table(Site, { primaryKey: 'id', fields }) };
     };
     const site = (id: string, name: string) => ({ id, stops: [null, { [name]: id }], at: { code: { [name]: id } } });
-    const { sites } = tablesWith('code');
-    const definition = definitionOf('sites', sites);
-    const json = JSON.stringify(definition.shape).replaceAll('"name":"code"', '"name":"code","aliases":["zip"]');
-    const renamed = { sites: withDefinition(sites, { ...definition, shape: JSON.parse(json) as Shape }) };
-    const { handler } = deploy(renamed, { sites: [site('1', 'code'), site('2', 'code')] });
+    const { handler } = deploy(tablesWith('code'), { sites: [site('1', 'code'), site('2', 'code')] });
     const { client } = openTab(tablesWith('zip'), handler);
     const where = { stops: { some: { zip: '2' } }, 'at.code.zip': '2' };
     expect(await client.query(queryOn(tablesWith('zip')).parse({ from: 'sites', where }))).toEqual([site('2', 'zip')]);
+    const { client: newerClient } = openTab(
+      tablesWith('code'),
+      deploy(tablesWith('zip'), { sites: [site('1', 'zip')] }).handler,
+    );
+    expect(await newerClient.query(queryOn(tablesWith('code')).parse({ from: 'sites' }))).toEqual([site('1', 'code')]);
   });
 });
 

@@ -25,7 +25,7 @@ describe('joinFields', () => {
     expect(joinFields(row(field('a', high)), row(field('b', high), field('a', ref), field('c', ref)))).toEqual(
       row(field('a', high), field('b', ref, true), field('c', ref, true)),
     );
-    expect(joinFields(row(), row(field('a', high), field('b', ref)), true, new Set())).toEqual(row());
+    expect(joinFields(row(), row(field('a', high), field('b', ref)), new Set())).toEqual(row());
   });
 
   it('renames a type if the record has another one of its name', () => {

@@ -1,0 +1,48 @@
+import type { ReleaseChange, ReleasePlan } from 'memoir';
+
+import { loadDefinitions } from '../data/definitions.js';
+import { inspectFolder } from '../data/folder.js';
+import { EXIT, Failure } from '../failure.js';
+import { ReadProgress } from '../output/read-progress.js';
+import { printable, type Terminal } from '../output/terminal.js';
+
+interface Options {
+  readonly definitions: string;
+  readonly requireSafe?: boolean;
+  readonly json?: boolean;
+}
+
+export async function runPlan(
+  terminal: Terminal,
+  dir: string,
+  { definitions, requireSafe = false, json = false }: Options,
+): Promise<void> {
+  const summary = await inspectFolder(dir);
+  const { library, toPlan } = await loadDefinitions(definitions);
+  if (!('planRelease' in library.memoir))
+    throw new Failure(EXIT.usage, `${definitions} uses an older version of memoir, which cannot plan: update it`);
+  const { bytes } = new ReadProgress(terminal, `reading ${dir}`, summary);
+  const log = library.files.fileLog({ dir, onRead: bytes });
+  const plan = await library.memoir.planRelease({ ...toPlan, log, mode: 'production' });
+  await terminal.write(json ? `${JSON.stringify(plan)}\n` : planText(plan));
+  if (plan.problems.length > 0) throw new Failure(EXIT.unreadable, `this release cannot read all data of ${dir}`);
+  if (requireSafe && (plan.goingBack !== 'safe' || plan.overlapping !== 'safe'))
+    throw new Failure(EXIT.unsafe, `going back is ${plan.goingBack}, and overlapping is ${plan.overlapping}`);
+}
+
+function planText({ problems, changes, goingBack, overlapping, tried }: ReleasePlan): string {
+  const lines = [
+    changes.length === 0 ? 'This release changes no stored data.' : 'This release',
+    ...changes.flatMap(changeLines),
+    '',
+    ...problems.map((problem) => `problem      ${problem}`),
+    `tried        rows: ${tried.rows}, batches: ${tried.batches}, events: ${tried.events}`,
+    ...(problems.length > 0 ? [] : [`going back   ${goingBack}`, `overlapping  ${overlapping}`]),
+  ];
+  return `${lines.map(printable).join('\n')}\n`;
+}
+
+function changeLines({ description, overlapping, note }: ReleaseChange): readonly string[] {
+  if (note === undefined) return [`  ${description}`];
+  return [`  ${description}`, `      ${overlapping === 'safe' ? '' : `${overlapping}: `}${note}`];
+}

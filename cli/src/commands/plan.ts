@@ -1,0 +1,23 @@
+import { Command } from 'commander';
+
+import { lazyAction } from '../lazy-action.js';
+import { examples, jsonOption } from '../options/command-options.js';
+import type { Terminal } from '../output/terminal.js';
+
+export function planCommand(terminal: Terminal): Command {
+  return new Command('plan')
+    .description('Tell what a new release would change, and try it on the data. Changes nothing.')
+    .argument('<data>', 'the data folder')
+    .requiredOption('--definitions <module>', 'the definitions of the new release')
+    .option('--require-safe', 'exit with 7 unless going back and overlapping are both safe')
+    .addOption(jsonOption())
+    .addHelpText(
+      'after',
+      examples({
+        'Will the next release open the data?': 'memoir plan ./data --definitions dist/schema.js',
+        'Stop a pipeline if it could not be taken back':
+          'memoir plan ./copy --definitions dist/schema.js --require-safe',
+      }),
+    )
+    .action(lazyAction(terminal, async () => (await import('../actions/plan.js')).runPlan));
+}

@@ -1,0 +1,177 @@
+import type { CurrentRowSchema, CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
+import { EVENTS_TABLE } from '../../codecs/evolution/event-rows.js';
+import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { definedPart } from '../../codecs/history/digests.js';
+import type { PlacedDefinition } from '../../codecs/history/placed-definition.js';
+import type { Position } from '../../codecs/history/position.js';
+import type { Identity, Kind } from '../../codecs/history/schema-history.js';
+import type { RowSchema } from '../../codecs/schema/store-schema.js';
+import { fromEnumValue } from '../../codecs/shapes/enum-value.js';
+import { dereference } from '../../codecs/shapes/named-shapes.js';
+import type { Shape } from '../../codecs/shapes/shape.js';
+import { show } from '../../platform/errors.js';
+
+/**
+ * What becomes of the release before. `safe`: it works, and loses nothing. `limited`: it works within the limit that
+ * the `note` names, and is refused beyond it. `unsafe`: it is refused, or finds data gone.
+ */
+export type Safety = 'safe' | 'limited' | 'unsafe';
+
+/** One thing that a release changes. */
+export interface ReleaseChange {
+  /** Such as `renames the field users.tel to phone`. */
+  readonly description: string;
+  /** If the release before is deployed again. */
+  readonly goingBack: Safety;
+  /** If it runs at the same time, on a shared log or as a read-only store. */
+  readonly overlapping: Safety;
+  readonly note?: string;
+}
+
+export function changeOf(description: string, safety: Safety = 'safe', note?: string): ReleaseChange {
+  return { description, goingBack: safety, overlapping: safety, ...(note !== undefined && { note }) };
+}
+
+const DROP_NOTE = 'its values are gone for good: the older release finds it empty, and stops if it is running';
+const MERGE_NOTE = 'the older release defines both, and is refused';
+
+/**
+ * What the current definitions change, compared with the stored ones.
+ *
+ * @param since the first release of the history that the log does not have yet
+ */
+export function releaseChanges(mapping: SchemaMapping, since: number): readonly ReleaseChange[] {
+  const { written, today } = mapping;
+  const hasStreams = ({ tables }: typeof written): boolean => tables.some(({ name }) => name === EVENTS_TABLE);
+  const streams = changeOf('keeps streams as state', 'unsafe', 'a release without `streamsAsState` is refused');
+  const comparison = new Comparison(mapping, since);
+  comparison.compare('tables', 'table');
+  comparison.compare('events', 'event type');
+  return [...comparison.changes, ...(hasStreams(today) && !hasStreams(written) ? [streams] : [])];
+}
+
+class Comparison {
+  readonly changes: ReleaseChange[] = [];
+  readonly #mapping: SchemaMapping;
+  readonly #since: number;
+
+  constructor(mapping: SchemaMapping, since: number) {
+    this.#mapping = mapping;
+    this.#since = since;
+  }
+
+  compare(kind: Kind, noun: string): void {
+    const mapping = this.#mapping;
+    const isOwn = (one: RowSchema): boolean =>
+      !one.name.startsWith('memoir.') && !(one as CurrentTableSchema).isDerived;
+    const successorOf = ({ name }: RowSchema) => (kind === 'tables' ? mapping.tableOf(name) : mapping.eventOf(name));
+    const stored: readonly RowSchema[] = mapping.written[kind] ?? [];
+    for (const now of (mapping.today[kind] ?? []).filter(isOwn)) {
+      const olds = stored.filter((old) => successorOf(old) === now);
+      const [old] = olds;
+      if (old === undefined && kind === 'tables') this.#add(`adds the table ${now.name}`);
+      else if (old === undefined)
+        this.#add(`adds the event type ${now.name}`, 'limited', 'the older release does not decide on streams with it');
+      else if (olds.length > 1) this.#add(`merges ${namesOf(olds)} into the ${noun} ${now.name}`, 'unsafe', MERGE_NOTE);
+      else this.#definition(old, now, noun);
+    }
+    const gone = stored.filter((old) => isOwn(old) && successorOf(old) === undefined);
+    for (const { name } of gone) {
+      if (mapping.isDropped(kind, name)) this.#add(`drops the ${noun} ${name}`, 'unsafe', DROP_NOTE);
+      else this.#add(`removes the ${noun} ${name}`, 'safe', 'its data are kept; if it is renamed, give `aliases`');
+    }
+    const listed = new Set(gone.map(({ name }) => mapping.identityOf(kind, name)));
+    this.#otherDrops(mapping.history[kind], listed, `the ${noun} `);
+  }
+
+  #definition(old: RowSchema, now: CurrentRowSchema, noun: string): void {
+    if (old.name !== now.name) this.#add(`renames the ${noun} ${old.name} to ${now.name}`);
+    if (old.version < now.version) {
+      const note = 'the older release is refused once this one has written a batch or a snapshot';
+      return this.#add(
+        `migrates the ${noun} ${now.name} from version ${old.version} to ${now.version}`,
+        'unsafe',
+        note,
+      );
+    }
+    const writer = this.#mapping.asWritten({ ...old, row: definedPart(old.row) });
+    const reader = this.#mapping.asDefined(now);
+    if (old.version === now.version) this.#fields({ name: now.name, writer, reader }, writer.root, reader.root);
+  }
+
+  #fields(sides: Sides, outer: Position, own: Position): void {
+    const { name, writer, reader } = sides;
+    const left = new Set(outer.fields.values());
+    for (const now of own.fields.values()) {
+      const olds = [...left].filter((old) => reader.idsAt(now).includes(writer.idAt(old)));
+      for (const old of olds) left.delete(old);
+      if (olds.length === 0) this.#add(`adds the field ${name}${now.path}`);
+      else if (olds.length === 1) this.#field(sides, olds[0]!, now);
+      else this.#add(`merges ${namesOf(olds)} into the field ${name}${now.path}`, 'unsafe', MERGE_NOTE);
+    }
+    for (const old of left) {
+      const field = `the field ${name}${old.path}`;
+      if (writer.identityAt(old)?.dropped !== undefined) this.#add(`drops ${field}`, 'unsafe', DROP_NOTE);
+      else if (isRequired(old, writer))
+        this.#add(`removes ${field}`, 'limited', 'the older release needs it, and is refused once a row lacks it');
+      else this.#add(`removes ${field}`, 'safe', 'its values are kept; if it is renamed, give `aliases`');
+    }
+    const listed = new Set(Array.from(left, (old) => writer.identityAt(old)));
+    this.#otherDrops(reader.identityAt(own)?.fields ?? [], listed, `the field ${name}${own.path}.`);
+  }
+
+  #field(sides: Sides, old: Position, now: Position): void {
+    const field = `the field ${sides.name}${now.path}`;
+    if (old.name !== now.name) this.#add(`renames the field ${sides.name}${old.path} to ${now.name}`);
+    const note = 'the older release is refused once it meets a value that it does not allow';
+    if (typeOf(old) !== typeOf(now))
+      this.#add(`changes ${field} from ${typeOf(old)} to ${typeOf(now)}`, 'limited', note);
+    if (isRequired(old, sides.writer) && isOptional(now))
+      this.#add(`makes ${field} optional`, 'limited', 'the older release is refused once a row lacks it');
+    if (isOptional(old) && !isOptional(now)) this.#add(`makes ${field} required`);
+    this.#fields(sides, old, now);
+  }
+
+  /** Drops of what the release before has not defined either. */
+  #otherDrops(siblings: readonly Identity[], listed: ReadonlySet<Identity | undefined>, prefix: string): void {
+    const dropped = siblings.filter((one) => (one.dropped ?? -1) >= this.#since && one.version > 0 && !listed.has(one));
+    for (const { name } of dropped) this.#add(`drops ${prefix}${name}`, 'safe', 'its values are gone for good');
+  }
+
+  #add(...change: Parameters<typeof changeOf>): void {
+    this.changes.push(changeOf(...change));
+  }
+}
+
+interface Sides {
+  readonly name: string;
+  readonly writer: PlacedDefinition;
+  readonly reader: PlacedDefinition;
+}
+
+function namesOf(all: readonly { readonly name: string }[]): string {
+  return all.map(({ name }) => name).join(' and ');
+}
+
+function isOptional({ definitions }: Position): boolean {
+  return definitions.every(({ optional }) => optional);
+}
+
+function isRequired(position: Position, definition: PlacedDefinition): boolean {
+  return !isOptional(position) && definition.defaultAt(position) === undefined;
+}
+
+/** The type of a field in words, without that of the fields within it. */
+function typeOf({ definitions, names }: Position): string {
+  const alternatives = (given: Shape): readonly string[] => {
+    const shape = dereference(given, names);
+    if (shape.kind === 'union') return shape.branches.flatMap(alternatives);
+    if (shape.kind === 'enum') return shape.values.map((value) => show(fromEnumValue(value)));
+    if (shape.kind === 'list' || shape.kind === 'map') return [`a ${shape.kind} of (${textOf([shape.item])})`];
+    if (shape.kind === 'tuple' && given.kind !== 'ref')
+      return [`[${shape.items.map((item) => textOf([item])).join(', ')}]`];
+    return [shape.kind === 'record' ? 'object' : shape.kind];
+  };
+  const textOf = (shapes: readonly Shape[]): string => [...new Set(shapes.flatMap(alternatives))].sort().join(' | ');
+  return textOf(definitions.map(({ shape }) => shape));
+}

@@ -1,0 +1,172 @@
+import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
+import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
+import { forEachInSlices } from '../../features/erasure/history.js';
+import type { Projection } from '../../features/projections/definition/projection-types.js';
+import {
+  changeOf,
+  releaseChanges,
+  type ReleaseChange,
+  type Safety,
+} from '../../features/schema-changes/release-changes.js';
+import type { LogPlan, ReadableLog } from '../../log/byte-log.js';
+import { messageOf } from '../../platform/error-message.js';
+import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
+import type { FullSettings } from '../full-settings.js';
+import { checkPlan, settingsWith } from '../open-log.js';
+import { prepareStore } from '../prepare-store.js';
+import type { OpenOptions } from '../types/options.js';
+import { RehearsalLog } from './rehearsal-log.js';
+
+/** What a release would do to a log. */
+export interface ReleasePlan {
+  /** Why the release cannot open the log, or read a part of its past; empty if it can. */
+  readonly problems: readonly string[];
+  /** What it changes, compared with the release that has written the log last. */
+  readonly changes: readonly ReleaseChange[];
+  /** The worst of the changes. */
+  readonly goingBack: Safety;
+  readonly overlapping: Safety;
+  /** What was read under its definitions: the rows of the present state, and the batches with their events. */
+  readonly tried: { readonly rows: number; readonly batches: number; readonly events: number };
+}
+
+/** A step that fails mostly does so for many rows. */
+const PROBLEMS_MAX = 20;
+
+/**
+ * Finds out what a release would do to a log, and changes nothing. It opens the log in a rehearsal, with the migration
+ * steps, upgrades, indexes, references and projections of the release, and reads all its batches. Effects do not run.
+ * Another process can write to the log meanwhile.
+ *
+ * @param options what the release passes to `openStore`
+ * @throws (rejects) `DefinitionInvalid`; `Damaged`, `FormatUnknown`
+ *
+ * @example
+ * ```ts
+ * import { mkdtempSync } from 'node:fs';
+ * import { tmpdir } from 'node:os';
+ * import { join } from 'node:path';
+ * import * as t from 'io-ts';
+ * import { openStore, planRelease, table } from 'memoir';
+ * import { fileLog } from 'memoir/log/file';
+ *
+ * const log = fileLog({ dir: mkdtempSync(join(tmpdir(), 'tasks-')) });
+ * const jobs = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+ * await using store = await openStore({ tables: { jobs }, log });
+ * await store.transact((tx) => tx.jobs.insert({ id: 'j1' }));
+ *
+ * const tasks = table(t.strict({ id: t.string }), { primaryKey: 'id', aliases: ['jobs'] });
+ * const { problems, changes, goingBack } = await planRelease({ tables: { tasks }, log });
+ * console.log(problems, changes[0]?.description, goingBack); // [] renames the table jobs to tasks safe
+ * ```
+ */
+export async function planRelease<const S extends Tables, E extends Events = NoEvents>(
+  options: OpenOptions<S, E> & { readonly projections?: readonly Projection[] },
+): Promise<ReleasePlan> {
+  if (typeof options !== 'object' || (options as unknown) === null)
+    throw invalid('options', `must be an object such as { tables, log }, got ${show(options)}`);
+  const { log: plan, pendingBytesMax: _, waitForLock: __, ...given } = options as unknown as OpenOptions<Tables>;
+  checkPlan(plan);
+  if (plan.follow === undefined) throw invalid('log', 'cannot be read without opening it for writing');
+  if (given.snapshot !== undefined) throw invalid('snapshot', 'is not an option of planRelease: leave it out');
+  const settings = settingsWith(plan, { ...given, onError: given.onError ?? (() => undefined) });
+  const source = await plan.follow(settings.onError);
+  try {
+    return await new Rehearsal({ ...settings, retain: 'all', keep: { batches: 1 } }, plan, source).run();
+  } finally {
+    await source.close();
+  }
+}
+
+class Rehearsal {
+  readonly #settings: FullSettings;
+  readonly #plan: LogPlan;
+  readonly #log: RehearsalLog;
+  /** The head before the rehearsal. */
+  readonly #head: number;
+  readonly #problems = new Set<string>();
+  readonly #changes: ReleaseChange[] = [];
+  readonly #tried = { rows: 0, batches: 0, events: 0 };
+
+  constructor(settings: FullSettings, plan: LogPlan, source: ReadableLog) {
+    this.#settings = settings;
+    this.#plan = plan;
+    this.#log = new RehearsalLog(source);
+    this.#head = source.head;
+  }
+
+  async run(): Promise<ReleasePlan> {
+    for (const step of [() => this.#compare(), () => this.#open(), () => this.#readBatches()])
+      await step().catch((error: unknown) => this.#note(error));
+    const changes = this.#changes;
+    return {
+      problems: [...this.#problems],
+      changes,
+      goingBack: worstOf(changes.map(({ goingBack }) => goingBack)),
+      overlapping: worstOf(changes.map(({ overlapping }) => overlapping)),
+      tried: this.#tried,
+    };
+  }
+
+  async #compare(): Promise<void> {
+    const { releases } = this.#settings;
+    await loadHistory(releases, this.#log);
+    const written = await newestStoredSchema(this.#log);
+    if (written === undefined) return;
+    const mapping = SchemaMapping.of(written, currentSchema(this.#settings));
+    this.#changes.push(...releaseChanges(mapping, releases!.storedCount));
+  }
+
+  async #open(): Promise<void> {
+    const { parts, writer } = await prepareStore(this.#settings, this.#log, { plan: this.#plan });
+    for (const table of parts.engine.tables.values()) this.#tried.rows += table.rowCountAt(Infinity);
+    await writer.close();
+  }
+
+  /** Also reads those that the rehearsal has appended, which tell what opening has done. */
+  async #readBatches(): Promise<void> {
+    const log = this.#log;
+    if (log.floor > log.head) return;
+    const decode = entryDecoder(logReadOptions(this.#settings, log, currentSchema(this.#settings)));
+    await forEachInSlices(log.read(log.floor), (entry) => {
+      if (this.#problems.size >= PROBLEMS_MAX) return;
+      try {
+        const { offset, events, meta } = decode(entry);
+        if (offset > this.#head) return this.#addWork(meta);
+        this.#tried.batches++;
+        this.#tried.events += events.length;
+      } catch (error) {
+        this.#note(error);
+      }
+    });
+  }
+
+  #addWork({ upgrade, projection }: Readonly<Record<string, unknown>>): void {
+    const add = (change: ReleaseChange): void => {
+      if (!this.#changes.some(({ description }) => description === change.description)) this.#changes.push(change);
+    };
+    if (typeof upgrade === 'string')
+      add(
+        changeOf(`runs the upgrade ${upgrade}`, 'limited', 'rows that the older release writes later are not upgraded'),
+      );
+    if (typeof projection !== 'string') return;
+    const note = 'while both write, reading it can throw ProjectionStale';
+    add({ ...changeOf(`builds the projection ${projection}`, 'safe', note), overlapping: 'limited' });
+  }
+
+  /** @throws errors that are about the log, not about the release */
+  #note(error: unknown): void {
+    if (!(error instanceof MemoirError)) return void this.#problems.add(messageOf(error));
+    if (['Damaged', 'FormatUnknown', 'OffsetCompacted', 'LineageChanged', 'LogRefused'].includes(error.code))
+      throw error;
+    for (const problem of error.reasons ?? [error.message]) this.#problems.add(problem);
+  }
+}
+
+function worstOf(all: readonly Safety[]): Safety {
+  return (['unsafe', 'limited'] as const).find((one) => all.includes(one)) ?? 'safe';
+}

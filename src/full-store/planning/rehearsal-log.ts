@@ -1,0 +1,65 @@
+import type { ByteLog, Entry, LogCaps, ReadableLog, SnapshotStore, WrittenSchema } from '../../log/byte-log.js';
+import { BODY_BYTES_MAX } from '../../log/format/frame.js';
+import type { IndexableLog, SchemaRange } from '../../log/indexed-log.js';
+import { MemoirError } from '../../platform/errors.js';
+
+const nothing = (): Promise<void> => Promise.resolve();
+
+/** A log as it is at one moment. What is appended to it stays in memory, and nothing else changes it. */
+export class RehearsalLog implements ByteLog {
+  readonly caps: LogCaps = { bodyBytesMax: BODY_BYTES_MAX, durability: 'memory' };
+  readonly lineage: string;
+  readonly shelf: SnapshotStore;
+  readonly newestSchema?: () => Promise<WrittenSchema | undefined>;
+  readonly schemas?: () => readonly SchemaRange[];
+  readonly #source: ReadableLog;
+  /** The head of the source. */
+  readonly #base: number;
+  readonly #appended: Entry[] = [];
+
+  constructor(source: ReadableLog & IndexableLog) {
+    const { shelf } = source;
+    this.lineage = source.lineage;
+    this.#source = source;
+    this.#base = source.head;
+    this.shelf = {
+      list: async () => (await shelf.list()).filter((offset) => offset <= this.#base),
+      open: (offset) => shelf.open(offset),
+      save: nothing,
+      prune: nothing,
+      setAside: nothing,
+      dropAfter: nothing,
+    };
+    if (source.newestSchema !== undefined) this.newestSchema = () => source.newestSchema!();
+    if (source.schemas !== undefined) this.schemas = () => source.schemas!();
+  }
+
+  get floor(): number {
+    return this.#source.floor;
+  }
+
+  get head(): number {
+    return this.#base + this.#appended.length;
+  }
+
+  async *read(from: number, to = this.head): AsyncGenerator<Entry, void, undefined> {
+    if (from <= Math.min(to, this.#base)) yield* this.#source.read(from, Math.min(to, this.#base));
+    yield* this.#appended.filter(({ offset }) => offset >= from && offset <= to);
+  }
+
+  append(bodies: readonly Uint8Array[], schema: WrittenSchema): Promise<void> {
+    for (const body of bodies) this.#appended.push({ offset: this.head + 1, body, schema });
+    return Promise.resolve();
+  }
+
+  begin(): Promise<void> {
+    return Promise.reject(new MemoirError('LogRefused', 'a rehearsal cannot reset the log'));
+  }
+
+  readonly compact = nothing;
+  readonly close = nothing;
+
+  onFailure(): void {
+    // Memory does not fail.
+  }
+}

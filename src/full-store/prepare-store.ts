@@ -1,0 +1,70 @@
+import { NamedConsumers } from '../features/consumers/named-consumers.js';
+import { recordRelease } from '../features/encoding/log-history.js';
+import { StoredMetadata } from '../features/encoding/stored-metadata.js';
+import { AppendedLog } from '../features/erasure/erasure-log.js';
+import { ProjectionRebuilder } from '../features/projections/projection-rebuilder.js';
+import { checkReferencesInSlices } from '../features/references/check-stored-references.js';
+import { runUpgrades } from '../features/upgrades/run-upgrades.js';
+import type { ByteLog, LogPlan } from '../log/byte-log.js';
+import { platform } from '../platform/platform.js';
+import { CommitQueue, type CommitQueueParts } from '../txn/commit/commit-queue.js';
+import { retentionOf } from './archive/retention-limit.js';
+import type { FullParts } from './full-parts.js';
+import type { FullSettings } from './full-settings.js';
+import { recoverStore } from './recovery/recover-store.js';
+import { DurableWriter } from './writers/durable-writer.js';
+import { SnapshotSchedule } from './writers/snapshot-schedule.js';
+
+export interface PrepareOptions {
+  readonly plan: LogPlan;
+  readonly pendingBytesMax?: number;
+  readonly sync?: boolean;
+}
+
+/** A store that could accept transactions, but does nothing in the background yet. */
+export interface PreparedStore {
+  readonly parts: FullParts;
+  readonly queue: CommitQueue;
+  readonly writer: DurableWriter;
+  readonly consumers: NamedConsumers | undefined;
+}
+
+/** Recovers a store from a log that it writes alone, and brings the data up to its release. */
+export async function prepareStore(
+  settings: FullSettings,
+  durableLog: ByteLog,
+  { plan, pendingBytesMax = Infinity, sync = false }: PrepareOptions,
+): Promise<PreparedStore> {
+  const { idWindow, stateHash } = settings;
+  const appendedLog = new AppendedLog(durableLog, sync);
+  const appendSync: CommitQueueParts['appendSync'] = (...entry) => appendedLog.appendSync(...entry);
+  const queueParts = {
+    durableLog: appendedLog,
+    pendingBytesMax,
+    randomId: platform.lineage,
+    ...(sync && { appendSync }),
+  };
+  let queue: CommitQueue | undefined;
+  const metadata = new StoredMetadata(idWindow, stateHash);
+  const consumers = durableLog.positions && (await NamedConsumers.load(durableLog.positions, durableLog));
+  const schedule = new SnapshotSchedule(plan.snapshotEvery ?? (durableLog.history === undefined ? {} : undefined));
+  const { parts, archive } = await recoverStore({
+    settings,
+    durableLog,
+    consumers,
+    schedule,
+    retainsAll: () => retentionOf(settings, metadata, { log: durableLog, plan }) === 'all',
+    allMetadata: [metadata, new StoredMetadata(idWindow, false, metadata)],
+    createCommitter: (init) => (queue = new CommitQueue({ ...init, ...queueParts })),
+  });
+  parts.streamState.checkOption();
+  const writer = new DurableWriter({ parts, archive, queue: queue!, durableLog, appendedLog, schedule, plan });
+  await writer.markLog();
+  await runUpgrades({ parts, writer, log: durableLog, schedule });
+  settings.releases?.open();
+  // Those of a snapshot were checked before it was written to the log.
+  if (settings.snapshot === undefined) await checkReferencesInSlices(parts.engine, settings);
+  await new ProjectionRebuilder(parts, writer).rebuildStale();
+  await recordRelease(durableLog, parts.written().schema, false);
+  return { parts, queue: queue!, writer, consumers };
+}
