@@ -11,7 +11,8 @@ const OBJECTS_MAX = 2 ** 20;
 
 /** Limits the depth and the number of objects of one traversal of a value. */
 export class TraversalLimits {
-  #depth = 0;
+  /** To go on after an error, set it back to what it was before. */
+  depth = 0;
   #objects = 0;
   readonly #code: ErrorCode;
   readonly #tooMany: ErrorCode;
@@ -24,9 +25,9 @@ export class TraversalLimits {
     this.#objectsMax = objectsMax;
   }
 
-  /** Enters an object. After an error the traversal is over, so `leave` need not be called then. */
+  /** Enters an object. `leave` need not be called after an error. */
   enter(): void {
-    if (++this.#depth > DEPTH_MAX) throw tooDeep(this.#code);
+    if (++this.depth > DEPTH_MAX) throw tooDeep(this.#code);
     if (++this.#objects > this.#objectsMax)
       throw new ValueError(
         this.#tooMany,
@@ -35,7 +36,7 @@ export class TraversalLimits {
   }
 
   leave(): void {
-    this.#depth--;
+    this.depth--;
   }
 }
 

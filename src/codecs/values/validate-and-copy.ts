@@ -115,13 +115,10 @@ function scalarOf(codec: Codec, tag: Tagged): Normalize {
         return toSmallInteger(value);
       };
     case 'BooleanType':
-    case 'BigIntType': {
-      const type = { BooleanType: 'boolean', BigIntType: 'bigint' }[tag._tag];
       return (value) => {
-        if (typeof value !== type) throw mismatch(codec, value);
+        if (typeof value !== 'boolean') throw mismatch(codec, value);
         return value;
       };
-    }
     case 'KeyofType': {
       const keys: ReadonlySet<unknown> = new Set(Object.keys(tag.keys).filter((key) => key.isWellFormed()));
       return (value) => {
@@ -316,17 +313,23 @@ function element(normalize: Normalize, value: readonly unknown[], i: number, lim
   }
 }
 
-/** As in io-ts, the first member whose `is` accepts the value is used: put the most specific member first. */
+/** Uses the first member that takes the whole value. Its `is` does not tell: it ignores unknown fields. */
 function unionOf(codec: Codec, members: readonly Codec[]): Normalize {
-  const branches = members.map((member) => ({
-    member,
-    normalize: normalizer(member),
-    accepts: acceptsNormalized(member),
-  }));
+  const normalizers = members.map(normalizer);
+  const accepts = members.map(acceptsNormalized);
   return (value, limits) => {
-    const branch = branches.find(({ accepts }) => accepts(value));
-    if (branch === undefined) throw mismatch(codec, value);
-    return branch.normalize(value, limits);
+    const { depth } = limits;
+    let first: Error | undefined;
+    for (let i = 0; i < members.length; i++) {
+      if (!accepts[i]!(value)) continue;
+      try {
+        return normalizers[i]!(value, limits);
+      } catch (error) {
+        first ??= error as Error;
+        limits.depth = depth;
+      }
+    }
+    throw first ?? mismatch(codec, value);
   };
 }
 
@@ -334,9 +337,9 @@ function unionOf(codec: Codec, members: readonly Codec[]): Normalize {
 export function acceptsNormalized(codec: Codec): (value: unknown) => boolean {
   const fields = fieldsOf(codec);
   if (fields === undefined) return codec.is;
-  const omissible = [...fields.known].filter(([, field]) => allowsUndefined(field.codec)).map(([name]) => name);
+  const omissible = [...fields.known].filter(([, field]) => allowsUndefined(field.codec));
   if (omissible.length === 0) return codec.is;
-  const absent: Record<string, undefined> = Object.fromEntries(omissible.map((name) => [name, undefined]));
+  const absent: Record<string, undefined> = Object.fromEntries(omissible.map(([name]) => [name, undefined]));
   return (value) => codec.is(isPlainObject(value) ? { ...absent, ...value } : value);
 }
 
@@ -352,10 +355,7 @@ function refined(codec: Codec, base: Codec): Normalize {
 
 function recursive(tag: { readonly type: Codec }): Normalize {
   let normalize: Normalize | undefined;
-  return (value, limits) => {
-    normalize ??= normalizer(tag.type);
-    return normalize(value, limits);
-  };
+  return (value, limits) => (normalize ??= normalizer(tag.type))(value, limits);
 }
 
 function notPlain(codec: Codec, value: unknown): ValueError {
