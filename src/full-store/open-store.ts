@@ -209,5 +209,6 @@ async function openToRead(options: FollowingOptions<Tables>): Promise<ReadableSt
     await follower.close();
     throw error;
   }
+  if ('join' in plan) follower.parts.projectionGuard.activate();
   return readOnlyStore(follower.parts, () => follower.close(), follower.archive);
 }

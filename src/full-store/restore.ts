@@ -236,6 +236,7 @@ function replaceContent(parts: FullParts, state: ReplacementState, replaceLog: (
   for (const metadata of allMetadata) metadata.reset(state);
   // The states before a rebuild can still be read if the same log was read again.
   gaps.addRebuilds((name) => parts.metadata.sequences.get(name));
+  parts.projectionGuard.reset();
   feed.reset();
   retention.trim();
 }

@@ -23,6 +23,8 @@ export class TransactionHooks<Tx> {
   /** May write rows before the body does: see `OpenTransaction.housekeeping`. */
   beforeBody: ((tx: Tx, body: unknown) => void) | undefined;
   rows: RowHooks | undefined;
+  /** Throws if a table that the transaction cannot write is not up to date. Called before its first read. */
+  checkTable: ((tx: Tx, table: string) => void) | undefined;
   /** Called when a transaction first needs its events. */
   openEvents: ((tx: Tx) => BatchEvents) | undefined;
   /** Checks the net changes of the body. */

@@ -15,7 +15,7 @@ export interface TransactionStart {
   readonly limits: Limits;
   readonly sequences: ReadonlyMap<string, number>;
   /** Undefined if it only writes rows. */
-  readonly hooks: Partial<Pick<TransactionHooks<OpenTransaction>, 'rows' | 'openEvents'>> | undefined;
+  readonly hooks: Partial<Pick<TransactionHooks<OpenTransaction>, 'rows' | 'checkTable' | 'openEvents'>> | undefined;
   readonly development: boolean;
   readonly lineage: string;
   /** The offset that the batch will have. */
@@ -121,8 +121,10 @@ export class OpenTransaction implements WriteContext {
   reader(name: string): UntypedTableReader {
     this.#readers ??= new Map();
     let reader = this.#readers.get(name);
-    if (reader === undefined)
+    if (reader === undefined) {
+      this.#hooks?.checkTable?.(this, name);
       this.#readers.set(name, (reader = new UntypedTableReader(this.engine.tables.get(name)!, this)));
+    }
     return reader;
   }
 

@@ -1,4 +1,5 @@
 import type { Tables } from '../../codecs/definitions/table-types.js';
+import type { Abort } from '../../platform/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { ignoreRejection, isThenable } from '../../platform/promises.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
@@ -26,7 +27,10 @@ import { canBuild, emptyState, newBuild, type Pace } from './new-build.js';
 /** Decides, given the rows that differ, whether a rebuilt projection replaces the present one. */
 type Accept = (changes: readonly AnyChange[]) => unknown;
 
-type RebuildWriter = Pick<StoreWriter, 'commit' | 'readOlder'>;
+interface RebuildWriter extends Pick<StoreWriter, 'commit' | 'readOlder'> {
+  /** On a shared log: as `commit`, while no other batch is pending. A build cannot undo a reverted batch. */
+  commitAlone?<A>(append: () => A): Promise<A>;
+}
 
 /** Rebuilds the projections that a store folds within its transactions, beside their present tables. */
 export class ProjectionRebuilder {
@@ -68,6 +72,12 @@ export class ProjectionRebuilder {
     for (const definition of this.suspendStale()) await this.#rebuild(definition, { sliceMs: SLICE_MS });
   }
 
+  /** Rebuilds a projection that other processes have made stale, while the store is in use. */
+  async repair(definition: ProjectionDefinition, signal: Abort): Promise<void> {
+    this.#needsRebuildForDependencies(definition);
+    await this.#rebuild(definition, { sliceMs: SLICE_MS, signal });
+  }
+
   /** As `rebuildStale`, synchronously, for a store that has rows but no log. @throws `ProjectionStale` */
   rebuildStaleNow(): void {
     for (const definition of this.suspendStale()) {
@@ -95,9 +105,9 @@ export class ProjectionRebuilder {
     const isStale = (one: ProjectionDefinition): boolean =>
       sequences.get(versionSequence(one.name)) !== one.version || gaps.isOpen(one.name) || changed.includes(one);
     const stale = projector.definitions.filter(isStale);
+    gaps.addState(sequences);
     for (const { name } of stale) {
-      // A negative version says that batches were written without the projection.
-      if ((sequences.get(versionSequence(name)) ?? 0) <= 0) gaps.open(name, log.head);
+      if (!sequences.has(versionSequence(name))) gaps.open(name, log.head);
       projector.suspend(name);
     }
     return stale;
@@ -147,10 +157,11 @@ export class ProjectionRebuilder {
       await build.begin();
       await build.catchUp();
       const from = this.#sequences.get(versionSequence(next.name));
-      const batch = await this.#writer.commit(() => {
+      const append = (): AnyBatch => {
         build.finish(committer.pendingBatches);
         return this.#swap(build.state, accept);
-      });
+      };
+      const batch = await (this.#writer.commitAlone?.(append) ?? this.#writer.commit(append));
       const changes = this.#changesOf(next, batch.changes);
       return { projection: next.name, from, to: next.version, offset: batch.offset, changes };
     } finally {
@@ -160,7 +171,7 @@ export class ProjectionRebuilder {
 
   /** Replaces the tables of a projection by the rebuilt ones, in one batch. What is thrown has changed nothing. */
   #swap(state: StandaloneProjection, accept?: Accept): AnyBatch {
-    const { projector, transactions, committer, log, gaps } = this.#parts;
+    const { projector, transactions, committer, log, gaps, projectionGuard } = this.#parts;
     const { definition } = state;
     const { name, version } = definition;
     // An index may have been dropped during the build.
@@ -180,6 +191,7 @@ export class ProjectionRebuilder {
       gaps.close(name, batch.offset);
       gaps.endMigration(name, batch.offset);
       gaps.addRebuilds((sequence) => batch.sequences?.[sequence]);
+      projectionGuard.update(batch.offset);
       return batch;
     } catch (error) {
       restore();

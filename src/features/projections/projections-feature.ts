@@ -1,11 +1,12 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { isCount } from '../../store/store-settings.js';
-import { versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { EventSettings } from '../events/events-feature.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';
 import { IncompleteStates } from './build/incomplete-states.js';
 import { ProjectionGaps } from './build/projection-gaps.js';
+import { markMissed } from './build/projection-versions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
+import { ProjectionGuard } from './projection-guard.js';
 import { Projector } from './projector.js';
 
 export interface ProjectionSettings {
@@ -20,6 +21,7 @@ interface Projections {
   readonly projector: Projector | undefined;
   readonly gaps: ProjectionGaps;
   readonly incomplete: IncompleteStates;
+  readonly projectionGuard: ProjectionGuard;
 }
 
 type Needed = PastStateParts & { readonly settings: ProjectionSettings & EventSettings };
@@ -31,8 +33,13 @@ export function addProjections(parts: Omit<Needed, 'reconstruction'>, known: Pro
   const { projections } = settings;
   const projector = projections.length === 0 ? undefined : new Projector(projections, settings);
   const gaps = known ?? new ProjectionGaps(projections);
-  const incomplete = new IncompleteStates({ log, metadata, projections, check: gaps.check.bind(gaps) });
   const { hooks } = parts.transactions;
+  const guard = new ProjectionGuard({ log, pending, feed: parts.feed, hooks, projector, gaps });
+  const check = (table: string, offset: number): void => {
+    guard.check(table, offset);
+    gaps.check(table, offset);
+  };
+  const incomplete = new IncompleteStates({ log, metadata, projections, check });
   if (projector !== undefined) {
     hooks.derive = (tx, changes) => {
       projector.recordVersions(tx);
@@ -41,11 +48,12 @@ export function addProjections(parts: Omit<Needed, 'reconstruction'>, known: Pro
   }
   // Marks the projections as outdated that the state has and this store does not define, even if it defines none.
   hooks.add('stamp', (tx) => {
-    for (const [projection, version] of pending.storedProjections)
-      if (projector?.has(projection) !== true) tx.setSequence(versionSequence(projection), -version);
+    if (guard.isCatchingUp(tx)) return;
+    for (const [name] of pending.storedProjections) if (projector?.has(name) !== true) markMissed(tx, name);
+    if (guard.unknown.size > 0) for (const name of guard.unknown) markMissed(tx, name);
   });
   views.tableCheck = () => incomplete.tableCheck();
-  return { projector, gaps, incomplete };
+  return { projector, gaps, incomplete, projectionGuard: guard };
 }
 
 /** Checks the option `checkPurity`. @throws `DefinitionInvalid` */

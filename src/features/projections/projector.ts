@@ -1,77 +1,14 @@
-import { messageOf } from '../../platform/error-message.js';
-import { MemoirError, show } from '../../platform/errors.js';
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { cloneData } from '../../codecs/values/plain-data.js';
-import { protect } from '../../codecs/values/protect.js';
-import { tupleOf, type AnyBatch, type AnyChange, type AnyEvent } from '../../log/batch.js';
-import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
-import type { FoldedBatch } from './definition/projection-types.js';
-import { withProtectedTables } from '../../projections/queries/protected-table.js';
-import type { UntypedTableReader } from '../../projections/queries/table-reader.js';
-import { purely } from '../../platform/purity-guard.js';
-import { ignoreRejection, isThenable } from '../../platform/promises.js';
-import { changeOf } from '../../txn/writes/row-change.js';
-import { seededRandom } from '../../txn/seeded-random.js';
-import { dependencySequence, versionSequence } from '../../txn/metadata/reserved-sequences.js';
-import { DependencyRecord, MIXED, type DependencySources } from './build/dependency-record.js';
-import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
+import type { AnyChange, AnyEvent } from '../../log/batch.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { dependencySequence } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
-
-/** The `tx` that a fold gets: a getter per table, and what else is the same whenever the batch is folded. */
-class FoldContext {
-  readonly #tx: OpenTransaction;
-  readonly #projection: string;
-  #random: (() => number) | undefined;
-
-  constructor(tx: OpenTransaction, projection: string) {
-    this.#tx = tx;
-    this.#projection = projection;
-  }
-
-  get at(): number {
-    return this.#tx.at;
-  }
-
-  random(): number {
-    this.#tx.assertOpen();
-    const { offset, at, id } = this.#tx;
-    this.#random ??= seededRandom(`${offset}:${at}:${id ?? ''}:${this.#projection}`);
-    return this.#random();
-  }
-
-  /** A subclass with the projection's own tables, to write, and its sources, to read. */
-  static of({ tables, sources }: ProjectionDefinition, onRead: () => void): typeof FoldContext {
-    class ProjectionFold extends FoldContext {}
-    for (const name of tables.keys()) {
-      Object.defineProperty(ProjectionFold.prototype, name, {
-        get(this: FoldContext): UntypedTableWriter {
-          return this.#tx.writer(name);
-        },
-      });
-    }
-    for (const name of sources.keys()) {
-      Object.defineProperty(ProjectionFold.prototype, name, {
-        get(this: FoldContext): UntypedTableReader {
-          onRead();
-          return this.#tx.reader(name);
-        },
-      });
-    }
-    return ProjectionFold;
-  }
-}
-
-interface Runnable {
-  readonly definition: ProjectionDefinition;
-  readonly Context: typeof FoldContext;
-  /** What errors call a fold of it. */
-  readonly label: string;
-  readonly versionSequence: string;
-  readonly record: DependencyRecord;
-  /** The indexes that its folds have read so far. */
-  readonly indexesRead: Set<IndexDefinition>;
-}
+import { changeOf } from '../../txn/writes/row-change.js';
+import { MIXED, type DependencyChange, type DependencySources } from './build/dependency-record.js';
+import { markMissed, withReaders } from './build/projection-versions.js';
+import type { ProjectionDefinition } from './definition/projection.js';
+import { foldGuarded, foldOne, runnable, type Runnable } from './run-folds.js';
 
 export interface ProjectorSettings extends DependencySources {
   /** Runs folds with impure globals such as `Date.now` disabled. */
@@ -96,6 +33,10 @@ export class Projector {
   readonly #adopted = new Set<string>();
   /** Ascending by offset. */
   #replacements: readonly Replacement[] = [];
+  /** The result of `findStale` for the present transaction. */
+  #stale: readonly ProjectionDefinition[] = [];
+  /** Set on a shared log: the projections that a transaction must not fold, because of what others have written. */
+  findStale: ((tx: OpenTransaction, rebuilt: string | undefined) => readonly ProjectionDefinition[]) | undefined;
 
   /**
    * @param projections sorted so that each comes after those whose tables it reads
@@ -161,6 +102,19 @@ export class Projector {
     this.#suspended.delete(name);
   }
 
+  isSuspended(name: string): boolean {
+    return this.#suspended.has(name);
+  }
+
+  /** How the dependencies of a projection differ from those that a state records. */
+  changeOf(name: string, sequences: ReadonlyMap<string, number>): DependencyChange | undefined {
+    return this.#named(name).record.changeSince(sequences);
+  }
+
+  #named(name: string): Runnable {
+    return this.#all.find(({ definition }) => definition.name === name)!;
+  }
+
   /** Keeps the stored tables of a projection although its dependencies have changed. The next batch records that. */
   adopt(name: string): void {
     this.#adopted.add(name);
@@ -200,15 +154,19 @@ export class Projector {
 
   /** Folds changes into one projection, and not into those that read its tables. */
   foldInto(name: string, tx: OpenTransaction, changes: readonly AnyChange[]): void {
-    const one = this.#all.find(({ definition }) => definition.name === name)!;
-    if (!this.#suspended.has(name)) foldOne(one, tx, changes, []);
+    const one = this.#named(name);
+    if (this.#folds(one)) foldOne(one, tx, changes, []);
+  }
+
+  #folds({ definition }: Runnable): boolean {
+    return !this.#suspended.has(definition.name) && !this.#stale.includes(definition);
   }
 
   #fold(tx: OpenTransaction, own: readonly AnyChange[], events: readonly AnyEvent[]): readonly AnyChange[] {
     const { engine } = tx;
     let changes = own;
     for (const one of this.#all) {
-      if (this.#suspended.has(one.definition.name)) continue;
+      if (!this.#folds(one)) continue;
       const { savepoint } = engine;
       tx.indexesRead = one.indexesRead;
       if (this.#settings.development) foldGuarded(one, tx, changes, events);
@@ -220,21 +178,31 @@ export class Projector {
   }
 
   /**
-   * Records the versions and dependencies of the projections in the state, if they differ from what it has.
+   * Records the versions and dependencies of the projections in the state, if they differ from what it has. Must be
+   * called before `fold` and `foldInto` on a shared log.
    *
    * @param rebuilt the projection whose rebuilt tables the transaction writes
    */
   recordVersions(tx: OpenTransaction, rebuilt?: string): void {
+    if (this.findStale !== undefined) this.#stale = this.findStale(tx, rebuilt);
+    // A mark on a projection that the batch does not affect would make another process rebuild it, and mark this one.
+    const isLimited = this.findStale !== undefined && rebuilt !== undefined;
+    const affected = isLimited ? withReaders(this.definitions, ({ name }) => name === rebuilt) : undefined;
     for (const one of this.#all) {
-      const { name, version } = one.definition;
-      const isSuspended = this.#suspended.has(name);
-      // Recorded even if it is the same: it says that this batch has the rebuilt tables.
-      if (name === rebuilt) tx.recordSequence(one.versionSequence, version);
-      else if (!isSuspended) tx.setSequence(one.versionSequence, version);
-      if (name === rebuilt || (!isSuspended && this.#fitsState(one, tx.storedSequences)))
-        for (const [sequence, value] of one.record.entries) tx.setSequence(sequence, value);
-      else tx.setSequence(dependencySequence(name, 'definitions'), MIXED);
+      const { definition } = one;
+      if (affected?.includes(definition) === false) continue;
+      if (definition.name === rebuilt) recordRebuild(one, tx);
+      else if (this.#stale.includes(definition)) markMissed(tx, definition.name);
+      else this.#recordVersion(one, tx);
     }
+  }
+
+  #recordVersion(one: Runnable, tx: OpenTransaction): void {
+    const { name, version } = one.definition;
+    const isSuspended = this.#suspended.has(name);
+    if (!isSuspended) tx.setSequence(one.versionSequence, version);
+    if (!isSuspended && this.#fitsState(one, tx.storedSequences)) recordDependencies(one, tx);
+    else tx.setSequence(dependencySequence(name, 'definitions'), MIXED);
   }
 
   /** False if another process on the same log has folded with other definitions. */
@@ -256,105 +224,14 @@ export class Projector {
   }
 }
 
-function runnable(definition: ProjectionDefinition, settings: ProjectorSettings, onRead: () => void): Runnable {
-  const Context = FoldContext.of(definition, onRead);
-  const names = [...definition.tables.keys(), ...definition.sources.keys()];
-  return {
-    definition,
-    Context: settings.development ? withProtectedTables(Context, names) : Context,
-    label: `a fold of ${definition.name}`,
-    versionSequence: versionSequence(definition.name),
-    record: new DependencyRecord(definition, settings),
-    indexesRead: new Set(),
-  };
+function recordRebuild(one: Runnable, tx: OpenTransaction): void {
+  // Recorded even if it is the same: it says that this batch has the rebuilt tables.
+  tx.recordSequence(one.versionSequence, one.definition.version);
+  recordDependencies(one, tx);
 }
 
-function foldGuarded(
-  one: Runnable,
-  tx: OpenTransaction,
-  changes: readonly AnyChange[],
-  events: readonly AnyEvent[],
-): void {
-  try {
-    purely(one.label, () => foldOne(one, tx, changes, events));
-  } catch (cause) {
-    if (!isImpure(cause) || cause.projection !== undefined) throw cause;
-    throw impure(`${cause.message}, in batch ${tx.offset}`, one.definition.name, tx.offset);
-  }
-}
-
-function foldOne(
-  { definition, Context }: Runnable,
-  tx: OpenTransaction,
-  changes: readonly AnyChange[],
-  events: readonly AnyEvent[],
-): void {
-  let context: FoldContext | undefined;
-  const { offset, at, id, meta, development } = tx;
-  const batch = { offset, at, id, meta: development ? protect(cloneData(meta)) : meta };
-  for (const change of changes) {
-    const fold = definition.changes.get(change.table);
-    if (fold === undefined) continue;
-    context ??= new Context(tx, definition.name);
-    run(definition, fold, context, development ? protect(change) : change, batch);
-  }
-  for (const event of events) {
-    const fold = definition.events.get(event.type);
-    if (fold === undefined) continue;
-    context ??= new Context(tx, definition.name);
-    run(definition, fold, context, development ? protect(event) : event, batch);
-  }
-}
-
-function run(
-  { name }: ProjectionDefinition,
-  fold: AnyFold,
-  context: FoldContext,
-  item: AnyChange | AnyEvent,
-  batch: FoldedBatch,
-): void {
-  try {
-    const returned = fold(context as never, item as never, batch);
-    if (isThenable(returned)) throw asyncFold(name, returned, batch);
-  } catch (cause) {
-    throw isImpure(cause) ? cause : failed(name, item, batch, cause);
-  }
-}
-
-function failed(
-  projection: string,
-  item: AnyChange | AnyEvent,
-  { offset }: Pick<AnyBatch, 'offset'>,
-  cause: unknown,
-): MemoirError {
-  const isChange = 'table' in item;
-  const what = isChange ? `the ${item.kind} of ${item.table} ${show(item.key)}` : `the event ${item.type}`;
-  const because = messageOf(cause);
-  return new MemoirError('ProjectionFailed', `${projection} cannot fold ${what} in batch ${offset}: ${because}`, {
-    projection,
-    offset,
-    ...(isChange ? { table: item.table, key: tupleOf(item.key) } : { event: item.type }),
-    cause,
-  });
-}
-
-function asyncFold(
-  projection: string,
-  returned: PromiseLike<unknown>,
-  { offset }: Pick<AnyBatch, 'offset'>,
-): MemoirError {
-  // The rest of the fold will reject, because `tx` has ended by then.
-  ignoreRejection(returned);
-  const message = `a fold of ${projection} must be synchronous, but returned a promise, in batch ${offset}`;
-  return impure(message, projection, offset);
-}
-
-function isImpure(error: unknown): error is MemoirError {
-  return error instanceof MemoirError && error.code === 'ImpureFold';
-}
-
-function impure(message: string, projection: string, offset: number): MemoirError {
-  return new MemoirError('ImpureFold', message, { projection, offset });
+function recordDependencies({ record }: Runnable, tx: OpenTransaction): void {
+  for (const [sequence, value] of record.entries) tx.setSequence(sequence, value);
 }
 
 function notRepeatable(offset: number, first: readonly AnyChange[], second: readonly AnyChange[]): MemoirError {

@@ -164,8 +164,13 @@ export class LogFollower {
     for await (const batch of decodeBatches(recovery, source.follow(log.head + 1))) {
       if (this.#isOver()) return;
       if (log.lineage === '') log.setLineage(source.lineage);
-      this.#applier.apply(batch);
-      gaps.addBatch(batch);
+      // Live queries must know whether the projections are up to date.
+      this.parts.feed.after(() => {
+        this.#applier.apply(batch);
+        gaps.addBatch(batch);
+        this.parts.projectionGuard.addBatch(batch);
+      });
+      this.parts.retention.trim();
     }
   }
 

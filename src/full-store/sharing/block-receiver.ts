@@ -184,6 +184,7 @@ export class BlockReceiver {
         this.#applier.apply(batch);
         parts.log.keepBytes(block.bodies[i]!, block.schema!);
         parts.gaps.addBatch(batch);
+        parts.projectionGuard.addBatch(batch);
       }
     });
     parts.retention.trim();

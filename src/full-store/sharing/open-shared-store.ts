@@ -25,6 +25,7 @@ import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { AppendTurns } from './append-turns.js';
 import { isOutdatedRead } from './block-receiver.js';
 import { startSharedEffects } from '../../features/effects/start-effects.js';
+import { keepProjections } from './projection-keeper.js';
 import { SharedLogStore, type SharedStoreParts } from './shared-log-store.js';
 import { SharedWriter } from './shared-writer.js';
 import { WriterElection } from './writer-election.js';
@@ -49,6 +50,7 @@ export async function openSharedStore(
   pendingBytesMax: number,
 ): Promise<SharedStore<Tables, Events>> {
   const log = await plan.join(settings.onError);
+  let keeper: ReturnType<typeof keepProjections>;
   try {
     if (log.warning !== undefined) settings.onError(log.warning);
     if (settings.snapshot !== undefined) await initializeLog(settings.snapshot, settings, log);
@@ -80,15 +82,19 @@ export async function openSharedStore(
     const election = new WriterElection({ log, plan, prepare, onError });
     const shared = new SharedWriter({ parts, queue, writer, log, election, turns, schedule });
     archive.whenStable = () => shared.whenStable();
+    parts.projectionGuard.activate();
+    keeper = keepProjections({ parts, log, writer: shared, election, plan });
     shared.start();
     await election.start();
     if (isOutdated) await waitForUpgrades(shared, election, plan);
     await recordOrClose(shared);
+    parts.projectionGuard.reset();
     writer.start();
     const effects = startSharedEffects(parts, shared, { log, plan, election });
     const project: SharedStoreParts['project'] = (...given) => followStore(parts, shared, ...given);
     return new SharedLogStore({ parts, writer: shared, election, consumers: undefined, effects, project });
   } catch (error) {
+    keeper?.end();
     // The caller gets the first error.
     await log.close().catch(() => undefined);
     throw error;
@@ -163,7 +169,7 @@ async function recover(
 
 /** Undoes transactions that were not in the log when another process appended to it. */
 function revertPending(
-  { engine, transactions, allMetadata, projector, committer }: FullParts,
+  { engine, transactions, allMetadata, projector, gaps, committer }: FullParts,
   batches: Parameters<LogSharing['revert']>[0],
 ): void {
   transactions.forbidDuring(() => {
@@ -171,4 +177,5 @@ function revertPending(
   });
   allMetadata.at(-1)!.revert(batches, committer.pendingBatches);
   projector?.goBack(committer.head);
+  gaps.goBack(committer.head);
 }

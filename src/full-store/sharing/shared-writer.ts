@@ -34,6 +34,7 @@ export class SharedWriter implements FullWriter {
   #following: Promise<void> = Promise.resolve();
   #closed: Promise<void> | undefined;
   readonly #markers = new SerialQueue();
+  readonly #loneCommits = new SerialQueue();
   #nextMarker: Promise<void> | undefined;
   /** Resolves when the call has ended that the others wait for. */
   #alone: Promise<unknown> | undefined;
@@ -146,6 +147,11 @@ export class SharedWriter implements FullWriter {
 
   async commit<A>(append: () => A): Promise<A> {
     return this.#repeat(() => this.#parts.writer.commit(append));
+  }
+
+  /** As `commit`, when no other batch of this process is pending. */
+  async commitAlone<A>(append: () => A): Promise<A> {
+    return this.#loneCommits.run(() => this.#repeatAlone(() => this.#parts.writer.commit(append)));
   }
 
   async restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions): Promise<void> {

@@ -46,7 +46,7 @@ export const ERASURE_SEQUENCE = `${RESERVED_PREFIX}erasure`;
 
 /**
  * The sequence whose value is the version of the folds that a projection's tables were made by. It is negative if
- * batches were written since by a program without the projection.
+ * batches were written since by a program without the projection, or with another version of it.
  */
 export function versionSequence(projection: string): string {
   return VERSION_PREFIX + projection;
@@ -67,6 +67,11 @@ export function currentProjections(sequences: ReadonlyMap<string, number>): read
   return [...sequences]
     .filter(([name, version]) => name.startsWith(VERSION_PREFIX) && version > 0)
     .map(([name, version]) => [name.slice(VERSION_PREFIX.length), version]);
+}
+
+/** The projections whose `versionSequence` is among these sequences. */
+export function projectionsIn(sequences: readonly string[]): readonly string[] {
+  return sequences.filter((name) => name.startsWith(VERSION_PREFIX)).map((name) => name.slice(VERSION_PREFIX.length));
 }
 
 /** Drops the versions and dependencies of all projections but these. */

@@ -96,13 +96,41 @@ export class ProjectionGaps {
     }
   }
 
-  /** A batch that has the version of a projection also has its rebuilt tables. */
-  addBatch({ offset, sequences }: AnyBatch): void {
-    if (sequences === undefined) return;
-    this.addRebuilds((name) => sequences[name]);
-    for (const { name } of this.#projections) {
-      const version = sequences[versionSequence(name)];
-      if (version !== undefined && version > 0 && !this.#missing.includes(name)) this.close(name, offset);
+  /** A batch that has the version of a projection also has its rebuilt tables, unless the version is negative. */
+  addBatch(batch: AnyBatch): void {
+    const { offset, sequences } = batch;
+    if (sequences === undefined && this.#missing.length === 0) return;
+    this.addRebuilds((name) => sequences?.[name]);
+    for (const projection of this.#projections) {
+      const { name } = projection;
+      const version = sequences?.[versionSequence(name)];
+      const isMissing = this.#missing.includes(name);
+      if (version !== undefined) {
+        if (version < 0 || isMissing) this.open(name, offset);
+        else this.close(name, offset);
+      } else if (isMissing) {
+        if (hasInput(projection, batch)) this.open(name, offset);
+        // The schema has opened the gap, but the projection has missed nothing yet.
+        else if (this.openSince(name) === offset) this.#gaps.get(name)!.pop();
+      }
+    }
+  }
+
+  /** Records a state that the following batches continue, so that a gap among them begins where it is seen. */
+  addState(sequences: ReadonlyMap<string, number>): void {
+    this.#isFirst = false;
+    // The first batch that it has missed is unknown.
+    for (const { name } of this.#projections)
+      if ((sequences.get(versionSequence(name)) ?? 0) < 0 && !this.isOpen(name)) this.open(name, 0);
+  }
+
+  /** Opens the gaps again that were closed after an offset, because those batches were discarded. */
+  goBack(head: number): void {
+    for (const gaps of this.#gaps.values()) {
+      const first = gaps.findIndex(({ to }) => to >= head);
+      if (first < 0) continue;
+      gaps.length = first + 1;
+      gaps[first]!.to = Infinity;
     }
   }
 
@@ -117,8 +145,11 @@ export class ProjectionGaps {
   }
 
   open(projection: string, from: number): void {
-    if (this.isOpen(projection)) return;
-    this.#gaps.set(projection, [...(this.#gaps.get(projection) ?? []), { from, to: Infinity }]);
+    const gaps = this.#gaps.get(projection) ?? [];
+    const last = gaps.at(-1);
+    // Without a state in between whose tables are up to date, it is the same gap.
+    if (last !== undefined && last.to >= from - 1) last.to = Infinity;
+    else this.#gaps.set(projection, [...gaps, { from, to: Infinity }]);
   }
 
   /** The tables are up to date from this offset on. */
@@ -152,4 +183,8 @@ export class ProjectionGaps {
       { table, projection: projection!, offset },
     );
   }
+}
+
+function hasInput({ sources, events }: ProjectionDefinition, batch: AnyBatch): boolean {
+  return batch.changes.some(({ table }) => sources.has(table)) || batch.events.some(({ type }) => events.has(type));
 }

@@ -1,6 +1,8 @@
+import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { versionSequence } from '../../../txn/metadata/reserved-sequences.js';
+import type { OpenTransaction } from '../../../txn/transaction.js';
 
 /** What a snapshot says about projections. */
 export interface SnapshotVersions {
@@ -18,6 +20,38 @@ export function derivedTablesOf(
   all: readonly ProjectionDefinition[],
 ): readonly string[] {
   return [...tables.keys(), ...[...sources.keys()].filter((name) => all.some((one) => one.tables.has(name)))];
+}
+
+/**
+ * The projections that pass a test, and those that read their tables, directly or not.
+ *
+ * @param all sorted so that each comes after those whose tables it reads
+ */
+export function withReaders(
+  all: readonly ProjectionDefinition[],
+  test: (one: ProjectionDefinition) => boolean,
+): readonly ProjectionDefinition[] {
+  const found: ProjectionDefinition[] = [];
+  for (const one of all) if (test(one) || found.some((source) => reads(one, source))) found.push(one);
+  return found;
+}
+
+function reads({ sources }: ProjectionDefinition, { tables }: ProjectionDefinition): boolean {
+  return [...tables.keys()].some((name) => sources.has(name));
+}
+
+/** Records that the stored tables of a projection miss the batch of a transaction. */
+export function markMissed(tx: OpenTransaction, projection: string): void {
+  const sequence = versionSequence(projection);
+  const version = tx.storedSequences.get(sequence) ?? 0;
+  if (version > 0) tx.recordSequence(sequence, -version);
+}
+
+/** The projection whose rebuilt tables a batch has; undefined for other batches. */
+export function rebuiltBy({ meta, sequences }: Pick<AnyBatch, 'meta' | 'sequences'>): string | undefined {
+  if (sequences === undefined) return undefined;
+  const name = meta['projection'];
+  return typeof name === 'string' && (sequences[versionSequence(name)] ?? 0) > 0 ? name : undefined;
 }
 
 /**
