@@ -41,7 +41,7 @@ export interface StoreEffects {
    */
   resume(effect: string, options: { readonly from: 'earliest' | 'latest' | Date }): Promise<void>;
   /**
-   * Resolves when nothing is due but what waits for a parked delivery. For tests and scripts.
+   * Resolves when nothing is due but what waits for a parked delivery or for a newer release. For tests and scripts.
    *
    * @throws (rejects) `LineageChanged` if an effect waits for `resume`; `StoreClosed`
    */

@@ -3,7 +3,11 @@ export interface QueuedDelivery {
   readonly key: string;
   /** The time of the event. */
   readonly at: number;
+  readonly offset: number;
+  readonly place: number;
   readonly lane: Lane;
+  /** True if only a newer release has a handler for it. */
+  readonly isLeft: boolean;
   isParked: boolean;
   isRemoved: boolean;
   /** The number of attempts that this process has made. */
@@ -20,6 +24,8 @@ interface Lane {
   readonly stream: string | undefined;
   first: QueuedDelivery | undefined;
   last: QueuedDelivery | undefined;
+  /** The delivery that was added last. The next one is likely to follow it. */
+  added: QueuedDelivery | undefined;
   /** True between `take` and `release`. */
   isBusy: boolean;
   /** True if it is in the list of lanes that `take` chooses from. */
@@ -32,13 +38,16 @@ interface Lane {
 export interface QueueEntry {
   readonly key: string;
   readonly at: number;
+  readonly offset: number;
+  readonly place: number;
   readonly stream?: string | undefined;
   readonly parked?: unknown;
 }
 
 /**
  * The deliveries of one effect in their order. Those of one stream run one after the other. A parked one stops its
- * stream, as in Axon's sequenced dead-letter queue, because the later ones may depend on it.
+ * stream, as in Axon's sequenced dead-letter queue, because the later ones may depend on it. So does one that is left
+ * to a newer release.
  */
 export class DeliveryQueue {
   readonly #deliveries = new Map<string, QueuedDelivery>();
@@ -48,6 +57,8 @@ export class DeliveryQueue {
   #next = 0;
   #parked = 0;
   #open = 0;
+  /** The number of deliveries that are left to a newer release. */
+  #left = 0;
 
   /** Deliveries that are neither over nor parked, including those that wait for a parked one. */
   get due(): number {
@@ -56,6 +67,10 @@ export class DeliveryQueue {
 
   get parked(): number {
     return this.#parked;
+  }
+
+  get left(): number {
+    return this.#left;
   }
 
   /** The time of the oldest event that is due. */
@@ -70,16 +85,26 @@ export class DeliveryQueue {
   }
 
   /** Adds a delivery, or takes note that it was parked or is due again. */
-  put({ key, at, stream, parked }: QueueEntry): void {
+  put({ key, at, offset, place, stream, parked }: QueueEntry, isLeft = false): void {
     const isParked = parked !== undefined;
     let delivery = this.#deliveries.get(key);
     if (delivery === undefined) {
       const lane = this.#laneOf(stream);
-      delivery = { key, at, lane, isParked: false, isRemoved: false, attempts: 0, next: undefined };
+      delivery = {
+        key,
+        at,
+        offset,
+        place,
+        lane,
+        isLeft,
+        isParked: false,
+        isRemoved: false,
+        attempts: 0,
+        next: undefined,
+      };
       this.#deliveries.set(key, delivery);
-      if (lane.last === undefined) lane.first = delivery;
-      else lane.last.next = delivery;
-      lane.last = delivery;
+      if (isLeft) this.#left++;
+      link(lane, delivery);
     }
     if (delivery.isParked !== isParked) {
       this.#parked += isParked ? 1 : -1;
@@ -95,6 +120,7 @@ export class DeliveryQueue {
     this.#deliveries.delete(key);
     delivery.isRemoved = true;
     if (delivery.isParked) this.#parked--;
+    if (delivery.isLeft) this.#left--;
     this.#update(delivery.lane);
   }
 
@@ -111,7 +137,7 @@ export class DeliveryQueue {
       }
       lane.isListed = false;
       const { first } = lane;
-      if (lane.isBusy || first === undefined || first.isParked) continue;
+      if (lane.isBusy || !canRun(first)) continue;
       lane.isBusy = true;
       return first;
     }
@@ -134,7 +160,15 @@ export class DeliveryQueue {
   #laneOf(stream: string | undefined): Lane {
     const known = stream === undefined ? undefined : this.#streams.get(stream);
     if (known !== undefined) return known;
-    const lane = { stream, first: undefined, last: undefined, isBusy: false, isListed: false, isOpen: false };
+    const lane = {
+      stream,
+      first: undefined,
+      last: undefined,
+      added: undefined,
+      isBusy: false,
+      isListed: false,
+      isOpen: false,
+    };
     if (stream !== undefined) this.#streams.set(stream, lane);
     return lane;
   }
@@ -143,14 +177,33 @@ export class DeliveryQueue {
     while (lane.first?.isRemoved === true) lane.first = lane.first.next;
     const { first, stream } = lane;
     if (first === undefined) lane.last = undefined;
-    const canRun = first !== undefined && !first.isParked;
-    const isOpen = lane.isBusy || canRun;
+    const isOpen = lane.isBusy || canRun(first);
     if (isOpen !== lane.isOpen) this.#open += isOpen ? 1 : -1;
     lane.isOpen = isOpen;
-    if (canRun && !lane.isBusy && !lane.isListed) {
+    if (canRun(first) && !lane.isBusy && !lane.isListed) {
       lane.isListed = true;
       this.#listed.push(lane);
     }
     if (first === undefined && !lane.isBusy && stream !== undefined) this.#streams.delete(stream);
   }
+}
+
+function canRun(delivery: QueuedDelivery | undefined): boolean {
+  return delivery !== undefined && !delivery.isParked && !delivery.isLeft;
+}
+
+/** Adds a delivery to its lane in the order of the events. It is the last, unless an older release has missed it. */
+function link(lane: Lane, delivery: QueuedDelivery): void {
+  const isEarlier = (other: QueuedDelivery | undefined): other is QueuedDelivery =>
+    other !== undefined && (other.offset - delivery.offset || other.place - delivery.place) <= 0;
+  let before: QueuedDelivery | undefined;
+  if (isEarlier(lane.last)) before = lane.last;
+  else if (isEarlier(lane.added) && !lane.added.isRemoved) before = lane.added;
+  else if (isEarlier(lane.first)) before = lane.first;
+  while (isEarlier(before?.next)) before = before.next;
+  delivery.next = before === undefined ? lane.first : before.next;
+  if (before === undefined) lane.first = delivery;
+  else before.next = delivery;
+  if (delivery.next === undefined) lane.last = delivery;
+  lane.added = delivery;
 }

@@ -26,12 +26,16 @@ interface Sign {
  * Decides which process runs an effect if all of them write to the log. The table of effects names it, so the order of
  * the log decides between processes that claim an effect at the same time. It sends heartbeats, which are not part of
  * the log. If it closes or falls silent, another process takes over.
+ *
+ * A process with deliveries that only a newer release handles gives the effect up once, and lets others claim it first.
  */
 export class EffectLease {
   readonly #parts: EffectLeaseParts;
   readonly #closed = new AbortController();
   /** By effect. */
   readonly #signs = new Map<string, Sign>();
+  /** By effect: how many deliveries were left to a newer release when this process last gave it up. */
+  readonly #offered = new Map<string, number>();
   #watching: Promise<void> = Promise.resolve();
 
   constructor(parts: EffectLeaseParts) {
@@ -100,19 +104,32 @@ export class EffectLease {
     const { reader, log } = this.#parts;
     const row = reader.rowOf(effect);
     // An effect without a row has nothing to do yet.
-    if (row === undefined || row.runner === log.process) return;
+    if (row === undefined) return;
     const { runner } = row;
-    if (runner !== undefined) {
-      const text = `${runner} ${await log.readHeartbeat(runner)}`;
+    if (runner === log.process) return this.#offer(effect);
+    const { left } = reader.queueOf(effect);
+    if (runner !== undefined || left > 0) {
+      const text = runner === undefined ? '' : `${runner} ${await log.readHeartbeat(runner)}`;
       const last = this.#signs.get(effect);
       const silentChecks = last?.text === text ? last.silentChecks + 1 : 0;
       this.#signs.set(effect, { text, silentChecks });
       if (silentChecks < CHECKS) return;
     }
+    // A newer process would have claimed it by now.
+    this.#offered.set(effect, runner === undefined ? left : 0);
     await this.#pass(effect, runner, log.process);
     this.#signs.delete(effect);
     // It does no harm if it stays.
     if (runner !== undefined) await log.endHeartbeat(runner);
+  }
+
+  /** Gives an effect up if there are new deliveries for a newer release, and no handler is running. */
+  async #offer(effect: string): Promise<void> {
+    const { reader, log } = this.#parts;
+    const { left, isIdle } = reader.queueOf(effect);
+    const offered = this.#offered.get(effect) ?? 0;
+    if (left <= offered) this.#offered.set(effect, left);
+    else if (isIdle) await this.#pass(effect, log.process, undefined);
   }
 
   /** Makes another process run an effect, unless that has changed meanwhile. */

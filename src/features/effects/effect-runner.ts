@@ -20,6 +20,8 @@ export interface EffectRunnerParts {
   readonly erasures: Erasures;
   /** Whether this process may begin deliveries. */
   readonly mayRun: () => boolean;
+  /** The first batch whose deliveries an older release has not stored; Infinity if there is none. */
+  readonly missedFrom: () => number;
   readonly onError: (error: unknown) => void;
   /** Called when a delivery has ended. */
   readonly onEnd: () => void;
@@ -49,6 +51,9 @@ export class EffectRunner {
   readonly #parts: EffectRunnerParts;
   readonly #runs = new Set<Run>();
   readonly #retries = new RetrySchedule((delivery) => this.#release(delivery));
+  /** Deliveries that wait because an earlier event of their stream may have no delivery yet, and for which batch. */
+  readonly #deferred: QueuedDelivery[] = [];
+  #deferredFor = Infinity;
   #isScheduled = false;
 
   constructor(parts: EffectRunnerParts) {
@@ -68,6 +73,7 @@ export class EffectRunner {
   /** Must be called after the state of the store was replaced. */
   reset(): void {
     const { reader, definition } = this.#parts;
+    this.#deferred.length = 0;
     for (const run of this.#runs) run.delivery = run.delivery && this.#queue.retake(run.delivery);
     this.#retries.replace((delivery) => this.#queue.retake(delivery));
     if (reader.formerLog(definition.name) !== undefined) this.stop();
@@ -102,10 +108,20 @@ export class EffectRunner {
   }
 
   #begin(): void {
-    const { definition, mayRun } = this.#parts;
+    const { definition, mayRun, onEnd } = this.#parts;
+    const missedFrom = this.#parts.missedFrom();
+    if (missedFrom !== this.#deferredFor && this.#deferred.length > 0) {
+      for (const delivery of this.#deferred.splice(0)) this.#queue.release(delivery);
+      onEnd();
+    }
+    this.#deferredFor = missedFrom;
     while (this.#runs.size < definition.concurrency && mayRun()) {
       const delivery = this.#queue.take();
       if (delivery === undefined) return;
+      if (delivery.offset >= missedFrom && delivery.lane.stream !== undefined) {
+        this.#deferred.push(delivery);
+        continue;
+      }
       const { key } = delivery;
       const run: Run = { key, delivery, stopping: new AbortController(), ended: Promise.resolve() };
       this.#runs.add(run);

@@ -1,5 +1,6 @@
 import type { Erasures } from '../../log/erasures.js';
 import type { StoreParts } from '../../store/store-parts.js';
+import { markMissedEvents, type NewerEffects } from './missed-events.js';
 import { OutboxReader } from './outbox-reader.js';
 import type { Outbox } from './outbox.js';
 
@@ -13,11 +14,21 @@ interface Outboxes {
   readonly outbox: OutboxReader | undefined;
 }
 
-type Needed = StoreParts & { readonly settings: EffectSettings };
+interface ReleaseSettings {
+  /** Undefined if the store records no history. */
+  readonly releases: { newerEffects(): NewerEffects } | undefined;
+}
+
+type Needed = StoreParts & { readonly settings: EffectSettings & ReleaseSettings };
 export type EffectParts = Needed & Outboxes & { readonly erasures: Erasures };
 
 /** Stores what is due for effects with each batch. */
-export function addEffects({ settings: { outbox }, log, feed, views, transactions }: Needed): Outboxes {
+export function addEffects({ settings: { outbox, releases }, log, feed, views, transactions }: Needed): Outboxes {
   if (outbox !== undefined) transactions.hooks.add('storeEvents', (tx, changes) => outbox.record(tx, changes));
-  return { outbox: outbox && new OutboxReader({ outbox, log, feed, views }) };
+  transactions.hooks.add('stamp', (tx) => {
+    const { events } = tx;
+    if (events !== undefined && releases !== undefined) markMissedEvents(tx, events, releases.newerEffects());
+  });
+  const newerEffects = (): NewerEffects => releases?.newerEffects() ?? new Map();
+  return { outbox: outbox && new OutboxReader({ outbox, log, feed, views, newerEffects }) };
 }

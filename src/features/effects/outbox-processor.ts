@@ -6,6 +6,7 @@ import type { Listener } from '../../log/memory/feed.js';
 import { erasesOf } from '../../txn/metadata/erases.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import { DeliveryRecorder } from './delivery-recorder.js';
+import { EffectCatchUp } from './effect-catch-up.js';
 import { EffectRunner } from './effect-runner.js';
 import type { EffectParts } from './effects-feature.js';
 import { OutboxControl } from './outbox-control.js';
@@ -27,6 +28,7 @@ interface Effect {
   readonly name: string;
   readonly runner: EffectRunner;
   readonly recorder: DeliveryRecorder;
+  readonly catchUp: EffectCatchUp;
 }
 
 /** Runs the effects of a store. */
@@ -56,11 +58,10 @@ export class OutboxProcessor implements Listener {
       const recorder = new DeliveryRecorder({ effect: name, writer, isActive, onError });
       const mayRun = (): boolean => !this.#isClosing && reader.isRunning(name) && reader.formerLog(name) === undefined;
       const onEnd = (): void => this.#advanced();
-      return {
-        name,
-        recorder,
-        runner: new EffectRunner({ definition, reader, recorder, erasures, mayRun, onError, onEnd }),
-      };
+      const catchUp = new EffectCatchUp({ parts, outbox: reader.outbox, definition, writer, isActive });
+      const missedFrom = (): number => catchUp.missedFrom;
+      const runner = new EffectRunner({ definition, reader, recorder, erasures, mayRun, missedFrom, onError, onEnd });
+      return { name, recorder, catchUp, runner };
     });
     reader.isRunning = (effect) =>
       this.#isActive && !reader.isElsewhere(effect) && this.#effects.some(({ name }) => name === effect);
@@ -86,7 +87,8 @@ export class OutboxProcessor implements Listener {
   deliver(batch: AnyBatch): void {
     const { changes } = batch;
     const { tables } = this.#reader.outbox;
-    if (!changes.some(({ table }) => tables.has(table))) return;
+    const hasRows = changes.some(({ table }) => tables.has(table));
+    if (!hasRows && !this.#effects.some(({ catchUp }) => catchUp.concerns(batch))) return;
     if (erasesOf(batch) !== undefined) {
       const keys = new Set(changes.filter(({ table }) => tables.has(table)).map(({ key }) => key));
       for (const { runner } of this.#effects) runner.stopErased(keys);
@@ -98,6 +100,7 @@ export class OutboxProcessor implements Listener {
 
   reset(): void {
     for (const { runner } of this.#effects) runner.reset();
+    this.#wake();
     this.#reportWaiting();
     this.#advanced();
   }
@@ -106,14 +109,20 @@ export class OutboxProcessor implements Listener {
     this.#isClosing = true;
     this.#lease?.stop();
     this.#stop();
-    for (const { recorder } of this.#effects) recorder.stop();
+    for (const { recorder, catchUp } of this.#effects) {
+      recorder.stop();
+      catchUp.stop();
+    }
     this.#advanced();
   }
 
   /** Lets running handlers finish, and records what they have done. Nothing else begins. */
   async close(): Promise<void> {
     this.#isClosing = true;
-    for (const { recorder } of this.#effects) recorder.finish();
+    for (const { recorder, catchUp } of this.#effects) {
+      recorder.finish();
+      catchUp.stop();
+    }
     const finished = Promise.all(this.#effects.map(async ({ runner }) => runner.finish()));
     await settlesWithin(FINISH_MS, finished);
     this.#stop();
@@ -123,7 +132,10 @@ export class OutboxProcessor implements Listener {
   }
 
   #wake(): void {
-    for (const { runner } of this.#effects) runner.wake();
+    for (const { runner, catchUp } of this.#effects) {
+      catchUp.wake();
+      runner.wake();
+    }
   }
 
   #stop(): void {
@@ -134,7 +146,9 @@ export class OutboxProcessor implements Listener {
   async #idle(): Promise<void> {
     for (;;) {
       this.#parts.streams.checkOpen();
-      const busy = this.#effects.filter(({ name }) => !this.#reader.queueOf(name).isIdle);
+      const busy = this.#effects.filter(
+        ({ name, catchUp }) => !this.#reader.queueOf(name).isIdle || catchUp.missedFrom < Infinity,
+      );
       if (busy.length === 0) return;
       const waiting = busy.find(({ name }) => this.#reader.formerLog(name) !== undefined);
       if (waiting !== undefined) throw this.#waitingError(waiting.name);

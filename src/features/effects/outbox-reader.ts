@@ -4,6 +4,7 @@ import { isSameLog } from '../../log/lineage.js';
 import type { Log } from '../../log/log.js';
 import type { UntypedTableReader } from '../../projections/queries/table-reader.js';
 import type { ViewFactory } from '../../projections/queries/view-factory.js';
+import type { NewerEffects } from './missed-events.js';
 import type { Outbox } from './outbox.js';
 import { DELIVERIES_TABLE, EFFECTS_TABLE, type DeliveryRow, type EffectRow } from './outbox-tables.js';
 import { DeliveryQueue } from './delivery-queue.js';
@@ -13,6 +14,7 @@ export interface OutboxReaderParts {
   readonly log: Log;
   readonly feed: Feed;
   readonly views: ViewFactory;
+  readonly newerEffects: () => NewerEffects;
 }
 
 /** The state of an effect. */
@@ -61,7 +63,7 @@ export class OutboxReader implements Listener {
       if (table !== DELIVERIES_TABLE) continue;
       const { effect, key } = (after ?? before) as DeliveryRow;
       if (after === undefined) this.queueOf(effect).remove(key);
-      else this.queueOf(effect).put(after as DeliveryRow);
+      else this.queueOf(effect).put(after as DeliveryRow, this.#isLeft(after as DeliveryRow));
     }
   }
 
@@ -118,6 +120,11 @@ export class OutboxReader implements Listener {
     );
   }
 
+  /** A release is recorded before it stores a delivery, so the answer is known when the row arrives. */
+  #isLeft({ effect, type }: DeliveryRow): boolean {
+    return this.#parts.newerEffects().get(effect)?.has(type) === true;
+  }
+
   get #current(): OutboxContent {
     return (this.#content ??= this.#readAll());
   }
@@ -129,7 +136,7 @@ export class OutboxReader implements Listener {
       for (const row of rows.scan('inOrder') as Iterable<DeliveryRow>) {
         let queue = queues.get(row.effect);
         if (queue === undefined) queues.set(row.effect, (queue = new DeliveryQueue()));
-        queue.put(row);
+        queue.put(row, this.#isLeft(row));
       }
     });
     return { queues, effects: new Map(effects.map((row) => [row.name, row])) };

@@ -1,10 +1,13 @@
 import type { EventDefinition } from '../events/event.js';
-import type { AnyChange, AnyEvent } from '../../log/batch.js';
+import type { AnyBatch, AnyChange, AnyEvent } from '../../log/batch.js';
 import { platform } from '../../platform/platform.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EffectDefinition } from './effect.js';
 import { DELIVERIES_TABLE, EFFECTS_TABLE, type DeliveryRow, type EffectRow } from './outbox-tables.js';
+
+/** The batch that has an event. */
+type Origin = Pick<AnyBatch, 'offset' | 'at' | 'meta'> & { readonly id: string };
 
 /** Stores what the effects of a store have to do, in the batch that has the events. */
 export class Outbox {
@@ -29,19 +32,25 @@ export class Outbox {
     const { engine, events } = tx;
     if (events === undefined) return changes;
     const { savepoint } = engine;
-    let id: string | undefined;
+    let origin: Origin | undefined;
     for (const [i, event] of events.entries()) {
       for (const effect of this.#byType.get(event.type) ?? []) {
-        // In memory, most batches have no id.
-        id ??= tx.id ?? platform.lineage();
-        this.#add(tx, id, effect, event, i + 1);
+        origin ??= originOf(tx);
+        this.#add(tx, origin, effect, event, i + 1);
       }
     }
     return engine.savepoint === savepoint ? changes : changes.concat(engine.changes(changeOf, savepoint));
   }
 
-  #add(tx: OpenTransaction, id: string, effect: string, event: AnyEvent, place: number): void {
-    const { at, offset, meta, lineage } = tx;
+  /** Stores what is due for the events of an earlier batch that have one of these types. */
+  addMissed(tx: OpenTransaction, effect: string, batch: AnyBatch, types: ReadonlySet<string>): void {
+    const origin = originOf(batch);
+    for (const [i, event] of batch.events.entries())
+      if (types.has(event.type)) this.#add(tx, origin, effect, event, i + 1);
+  }
+
+  #add(tx: OpenTransaction, { id, offset, at, meta }: Origin, effect: string, event: AnyEvent, place: number): void {
+    const { lineage } = tx;
     const known = tx.writer(EFFECTS_TABLE);
     if (!known.has(effect)) known.insert({ name: effect, lineage, runner: this.process } satisfies EffectRow);
     const version = this.events.get(event.type)!.migrations.length + 1;
@@ -49,6 +58,11 @@ export class Outbox {
     const row = { key, effect, offset, place, at, meta, version, parked: undefined, ...event };
     tx.writer(DELIVERIES_TABLE).insert(row satisfies Record<keyof DeliveryRow, unknown>);
   }
+}
+
+function originOf({ id, offset, at, meta }: Pick<AnyBatch, keyof Origin>): Origin {
+  // In memory, most batches have no id.
+  return { id: id ?? platform.lineage(), offset, at, meta };
 }
 
 /**

@@ -41,6 +41,14 @@ export function limitSequence(name: string): string {
   return `${SETTING_PREFIX}limit.${name}`;
 }
 
+/**
+ * The sequence that is in each batch with events of a type that only a newer release's effect handles. Its value is the
+ * offset from which the deliveries for these batches are missing, or 0 if none is.
+ */
+export function missedSequence(effect: string, type: string): string {
+  return `${RESERVED_PREFIX}missed.${JSON.stringify([effect, type])}`;
+}
+
 /** The offset of the newest batch that has erased a row. */
 export const ERASURE_SEQUENCE = `${RESERVED_PREFIX}erasure`;
 

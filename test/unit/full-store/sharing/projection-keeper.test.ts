@@ -34,7 +34,7 @@ const doubled = (source: ReturnType<typeof total>) =>
     on: { changes: { total: (_, { after }) => 2 * after!.value } },
   });
 
-type Where = (order: { readonly n: number }) => boolean;
+type Where = (order: { readonly id: string; readonly shop: string; readonly n: number }) => boolean;
 const byShop = (where: Where, name = 'total') =>
   groupBy({ name, of: { orders }, by: 'shop', where, measures: { value: sum('n') } });
 

@@ -1,0 +1,169 @@
+import type { AnyBatch } from '../../log/batch.js';
+import { MemoirError } from '../../platform/errors.js';
+import { slicedPacer } from '../../platform/pacer.js';
+import { platform } from '../../platform/platform.js';
+import { runSteps, type Steps } from '../../platform/steps.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import type { EffectDefinition } from './effect.js';
+import type { EffectParts } from './effects-feature.js';
+import { marksOf, type MissedMark } from './missed-events.js';
+import type { OutboxWriter } from './outbox-writer.js';
+import type { Outbox } from './outbox.js';
+
+/** The deliveries for at most this many batches are added in one batch. */
+const PORTION_MAX = 256;
+
+/** The waits before the next attempt after a failure, in ms. */
+const FIRST_WAIT_MS = 100;
+const WAIT_MS_MAX = 10_000;
+
+/** Codes of errors after which the log is read again without a report: it has changed meanwhile. */
+const OVERTAKEN = ['Conflict', 'Aborted', 'OffsetCompacted', 'LineageChanged'];
+
+export interface EffectCatchUpParts {
+  readonly parts: EffectParts;
+  readonly outbox: Outbox;
+  readonly definition: EffectDefinition;
+  readonly writer: OutboxWriter;
+  /** Whether this process may write. */
+  readonly isActive: () => boolean;
+}
+
+interface OpenMark extends MissedMark {
+  /** The value of its sequence. */
+  readonly from: number;
+}
+
+/** The marked batches among those up to an offset. */
+interface Portion {
+  readonly marks: readonly OpenMark[];
+  readonly batches: AnyBatch[];
+  /** The first batch that was not read. */
+  next: number;
+  /** Differs from that of the log if batches were replaced since. */
+  readonly version: number;
+}
+
+/** Adds the deliveries of one effect for the events that older releases have emitted without its handlers. */
+export class EffectCatchUp {
+  readonly #parts: EffectCatchUpParts;
+  readonly #marks: readonly MissedMark[];
+  readonly #closed = new AbortController();
+  #isRunning = false;
+  #portionMax = PORTION_MAX;
+
+  constructor(parts: EffectCatchUpParts) {
+    this.#parts = parts;
+    this.#marks = marksOf(parts.definition, parts.outbox.events);
+  }
+
+  /** The first batch whose deliveries are missing; Infinity if there is none. */
+  get missedFrom(): number {
+    const { sequences } = this.#parts.parts.metadata;
+    let first = Infinity;
+    for (const { sequence } of this.#marks) {
+      const from = sequences.get(sequence) ?? 0;
+      if (from > 0) first = Math.min(first, from);
+    }
+    return first;
+  }
+
+  /** True if a batch of an older release has marked events for the effect, or if a batch has added their deliveries. */
+  concerns({ sequences }: AnyBatch): boolean {
+    return sequences !== undefined && this.#marks.some(({ sequence }) => sequence in sequences);
+  }
+
+  /** Begins in another turn of the event loop, if there is something to do. */
+  wake(): void {
+    if (!this.#isRunning && this.#isDue()) void this.#run();
+  }
+
+  stop(): void {
+    this.#closed.abort();
+  }
+
+  #isDue(): boolean {
+    return !this.#closed.signal.aborted && this.#parts.isActive() && this.missedFrom < Infinity;
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    await platform.pause();
+    let waitMs = FIRST_WAIT_MS;
+    let isReported = false;
+    while (this.#isDue()) {
+      try {
+        await this.#addPortion();
+        waitMs = FIRST_WAIT_MS;
+      } catch (error) {
+        const code = error instanceof MemoirError ? error.code : '';
+        if (code === 'BatchTooLarge' && this.#portionMax > 1) {
+          this.#portionMax /= 2;
+          continue;
+        }
+        if (!isReported && !OVERTAKEN.includes(code) && this.#isDue()) {
+          isReported = true;
+          this.#parts.parts.settings.onError(error);
+        }
+        await platform.wait(waitMs, this.#closed.signal);
+        waitMs = Math.min(2 * waitMs, WAIT_MS_MAX);
+      }
+    }
+    this.#isRunning = false;
+    this.#portionMax = PORTION_MAX;
+  }
+
+  async #addPortion(): Promise<void> {
+    const { parts, writer, definition } = this.#parts;
+    const { retained, metadata, settings } = parts;
+    const marks = this.#marks
+      .map((mark) => ({ ...mark, from: metadata.sequences.get(mark.sequence) ?? 0 }))
+      .filter(({ from }) => from > 0);
+    const from = this.missedFrom;
+    const start = Math.max(from, retained.retainedFrom);
+    const portion: Portion = { marks, batches: [], next: start, version: retained.version };
+    await runSteps(this.#read(portion));
+    await writer.commit(definition.name, (tx) => this.#write(tx, portion));
+    if (start > from) settings.onError(lostError(definition.name, from, start));
+  }
+
+  *#read(portion: Portion): Steps<void> {
+    const { retained, streams } = this.#parts.parts;
+    const reader = retained.reader(slicedPacer(platform, () => streams.checkOpen()));
+    while (portion.next <= retained.head && portion.batches.length < this.#portionMax)
+      this.#take(portion, yield* reader.at(portion.next));
+  }
+
+  #take(portion: Portion, batch: AnyBatch): void {
+    if (batch.events.length > 0 && this.concerns(batch)) portion.batches.push(batch);
+    portion.next = batch.offset + 1;
+  }
+
+  /** Adds the deliveries, and moves the marks past them. Runs again if another process has appended first. */
+  #write(tx: OpenTransaction, portion: Portion): void {
+    const { parts, outbox, definition } = this.#parts;
+    const { retained, log } = parts;
+    const { marks, batches } = portion;
+    // What was read may have values that are erased now.
+    const isReplaced = retained.version !== portion.version || log.erasures % 2 === 1;
+    if (isReplaced || marks.some(({ sequence, from }) => tx.storedSequences.get(sequence) !== from))
+      throw new MemoirError('Conflict', `the log has changed while the effect ${definition.name} was catching up`);
+    while (portion.next >= log.floor && portion.next <= log.head && batches.length < this.#portionMax)
+      this.#take(portion, log.at(portion.next));
+    for (const batch of batches) outbox.addMissed(tx, definition.name, batch, missedTypes(batch, marks));
+    // Pending batches are those of this process, which has the handlers.
+    const isComplete = portion.next > log.head;
+    for (const { sequence, from } of marks) tx.setSequence(sequence, isComplete ? 0 : Math.max(from, portion.next));
+  }
+}
+
+function missedTypes({ offset, sequences = {} }: AnyBatch, marks: readonly OpenMark[]): ReadonlySet<string> {
+  return new Set(marks.filter(({ sequence, from }) => offset >= from && sequence in sequences).map(({ type }) => type));
+}
+
+function lostError(effect: string, requested: number, floor: number): MemoirError {
+  const message =
+    `the effect ${effect} cannot deliver the events that an older release has emitted in the batches ${requested} to ` +
+    `${floor - 1}, because the log no longer has them. It goes on with the later ones`;
+  return new MemoirError('OffsetCompacted', message, { requested, floor });
+}
