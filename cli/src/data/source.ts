@@ -15,8 +15,8 @@ import { filesWithSchemas, inspectFolder, storedSchema } from './folder.js';
 import { withHistory } from './log-with-history.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { offsetAtTime } from './offset-at-time.js';
-import { parseSchema, type Row, type StoreSchema, type TableSchema } from './schema.js';
-import type { Terminal } from '../output/terminal.js';
+import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
+import { printable, type Terminal } from '../output/terminal.js';
 import { timeOf } from '../options/time.js';
 
 export type AnyBatch = Batch<Tables, Events>;
@@ -49,6 +49,7 @@ export class Source {
     const summary = await inspectFolder(dir);
     const files = filesWithSchemas(summary);
     if (files.length === 0) throw new Failure(EXIT.unreadable, `${dir} has no batches yet`);
+    if (program === undefined) warnOfMigrations(terminal, summary);
     const own = (): Definitions => OWN_LIBRARY.memoir.storedDefinitions(files);
     return new Source(
       terminal,
@@ -153,6 +154,20 @@ export class Source {
 }
 
 type TablesOfRows = Readonly<Record<string, { scan(): Iterable<Row> } | undefined>>;
+
+/** Only the program has the steps. */
+function warnOfMigrations(terminal: Terminal, summary: LogSummary): void {
+  const all = ({ tables, events }: StoreSchema): readonly RowSchema[] => [...tables, ...events];
+  const oldest = all(parseSchema(filesWithSchemas(summary)[0]!.schema!));
+  const isMigrated = ({ name, version }: RowSchema): boolean =>
+    version > (oldest.find((one) => one.name === name)?.version ?? 1);
+  const names = all(storedSchema(summary))
+    .filter(isMigrated)
+    .map(({ name }) => name);
+  if (names.length === 0) return;
+  const warning = `${names.join(', ')} may have data from before a migration step, which only --definitions converts`;
+  terminal.warn(printable(`memoir: ${warning}`));
+}
 
 /** The tables of projections, which a program's own definitions describe only in the files. */
 function derivedTables(summary: LogSummary, known: readonly TableSchema[]): readonly TableSchema[] {

@@ -109,7 +109,7 @@ export class Releases {
 
   /** The same for a schema that another process has just recorded, which may be the first one of the log. */
   learnRecorded(schema: StoreSchema): void {
-    if (this.#stored.releases.length === 0) this.start([schema]);
+    if (schema.record === undefined && this.#stored.releases.length === 0) this.start([schema]);
     else this.learn(schema);
   }
 

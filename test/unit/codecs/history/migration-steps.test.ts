@@ -1,0 +1,76 @@
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+
+import { event } from '../../../../src/index.js';
+import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
+
+const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
+const toCents = { users: { 2: ({ euros, ...rest }: any) => ({ ...rest, cents: 100 * euros }) } };
+
+describe.each([
+  ['without snapshots', false],
+  ['with a snapshot of each release', true],
+])('a migration step, %s', (_, snapshots) => {
+  it('gets a row with the aliases and defaults of the release before it', async () => {
+    const { run } = releaseFolder(snapshots);
+    await run(users({ tel: text, euros: z.int() }), put('users', { id: 'a', tel: '1', euros: 2 }));
+    const fields = { phone: { aliases: ['tel'] }, level: { default: 5 } };
+    await run(users({ phone: text, level: z.int(), euros: z.int() }, { fields }));
+    const third = { ...users({ phone: text, level: z.int(), cents: z.int() }), migrate: toCents };
+    expect(await run(third, rowsOf('users'))).toEqual([{ id: 'a', phone: '1', level: 5, cents: 200 }]);
+  });
+
+  it('can still read former names and removed fields, which outlive it', async () => {
+    const { run } = releaseFolder(snapshots);
+    await run(users({ tel: text, note: text }), put('users', { id: 'a', tel: '1', note: 'n' }));
+    await run(users({ phone: text }, { fields: { phone: { aliases: ['tel'] } } }));
+    const migrate = { users: { 2: ({ id, tel, note }: any) => ({ id, both: tel + note }) } };
+    expect(await run({ ...users({ both: text }), migrate }, rowsOf('users'))).toEqual([{ id: 'a', both: '1n' }]);
+    const again = { ...users({ both: text, note: text }), migrate };
+    expect(await run(again, rowsOf('users'))).toEqual([{ id: 'a', both: '1n', note: 'n' }]);
+  });
+
+  it('need not change when later releases rename, add or drop fields', async () => {
+    const { run } = releaseFolder(snapshots);
+    await run(users({ tel: text, euros: z.int() }), put('users', { id: 'a', tel: '1', euros: 2 }));
+    await run({ ...users({ tel: text, cents: z.int() }), migrate: toCents, drop: ['users.euros'] });
+    const fields = { sum: { aliases: ['cents'] }, level: { default: 1 } };
+    const later = { ...users({ sum: z.int(), level: z.int() }, { fields }), migrate: toCents, drop: ['users.tel'] };
+    const seen = await run(later, (store) => [rowsOf('users')(store), store.batch(1).changes[0].after]);
+    expect(seen).toEqual([[{ id: 'a', sum: 200, level: 1 }], { id: 'a', sum: 200, level: 1 }]);
+  });
+
+  it.each([false, true])(
+    'of an event gets the time and meta of its batch, with streams as state: %s',
+    async (streamsAsState) => {
+      const { run } = releaseFolder(snapshots);
+      await run({ streamsAsState, events: { Paid: z.object({}) }, clock: () => 1234 }, (store) =>
+        store.transact((tx: any) => tx.emit('Paid', {}, { stream: 's' }), { meta: { actor: 'ada' } }),
+      );
+      const Paid = event(z.object({ at: z.number(), by: z.string() }), {
+        migrate: { 2: (_data, { at, meta }) => ({ at, by: meta['actor'] }) },
+      });
+      expect(await run({ streamsAsState, events: { Paid } }, dataIn('s'))).toEqual([{ at: 1234, by: 'ada' }]);
+    },
+  );
+
+  it('keeps an older release out once rows have its version, and says which side is older', async () => {
+    const { run, bytes } = releaseFolder(snapshots);
+    const first = users({ euros: z.int() });
+    await run(first, put('users', { id: 'a', euros: 2 }));
+    await run({ ...users({ cents: z.int() }), migrate: toCents }, put('users', { id: 'b', cents: 1 }));
+    const before = bytes();
+    const message = expect.stringMatching(/^this release is older than the (log|snapshot).*Deploy a release/);
+    await expect(run(first)).rejects.toMatchObject({ code: 'SchemaIncompatible', reason: 'ReleaseTooOld', message });
+    expect(bytes()).toBe(before);
+  });
+
+  it('applies to events in the state that a release without their type has kept', async () => {
+    const { run } = releaseFolder(snapshots);
+    const withTypes = (more: object) => ({ streamsAsState: true, events: { Other: z.object({}), ...more } });
+    await run(withTypes({ Paid: z.object({ euros: z.int() }) }), emit('Paid', { euros: 1 }));
+    await run(withTypes({}), emit('Other', {}));
+    const Paid = event(z.object({ cents: z.int() }), { migrate: toCents.users });
+    expect(await run(withTypes({ Paid }), dataIn('s'))).toEqual([{ cents: 100 }, {}]);
+  });
+});

@@ -1,0 +1,118 @@
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+
+import { event } from '../../../../src/index.js';
+import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
+
+const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
+const erase = (options?: object) => (store: any) => store.erase({ table: 'users', key: 'u1' }, options);
+const save = (store: any) => store.saveSnapshot();
+
+describe.each([
+  ['without snapshots', false],
+  ['with a snapshot of each release', true],
+])('an erasure, %s', (_, snapshots) => {
+  it('finds a field under its old name, and where an older release has only kept it', async () => {
+    const { run, bytes } = releaseFolder(snapshots);
+    await run(users({ n: z.int() }), put('users', { id: 'u0', n: 0 }));
+    await run(
+      users({ n: z.int(), born: z.date().optional(), tel: text }),
+      put('users', { id: 'u1', n: 1, tel: 'SECRET-1', born: new Date(5) }),
+    );
+    await run(users({ n: z.int() }), put('users', { id: 'u1', n: 2 }));
+    await run(
+      users({ n: z.int(), born: z.date().optional(), phone: text }, { fields: { phone: { aliases: ['tel'] } } }),
+    );
+    const last = users({ n: z.int(), born: z.date().optional(), phone: text });
+    await run(last, erase({ fields: { phone: 'none', born: undefined } }));
+    expect(bytes()).not.toContain('SECRET');
+    const versions = await run(last, (store) => store.history('users', 'u1').map((one: any) => one.after));
+    expect(versions.slice(0, 2)).toEqual([1, 2].map((n) => ({ id: 'u1', n, phone: 'none' })));
+  });
+
+  it('takes the fields within an erased one that this release does not know, and copies in removed fields', async () => {
+    const { run, bytes } = releaseFolder(snapshots);
+    const newer = users({ home: z.object({ city: text, street: text }), label: text });
+    await run(
+      newer,
+      put('users', { id: 'u1', home: { city: 'SECRET city', street: 'SECRET street' }, label: 'in SECRET city' }),
+    );
+    await run(users({ home: z.object({ city: text }) }), erase({ fields: { home: {} } }), save);
+    expect(bytes()).not.toContain('SECRET');
+    expect(await run(newer, rowsOf('users'))).toEqual([{ id: 'u1', home: {}, label: 'in erased' }]);
+  });
+
+  it.each([
+    ['removed', {}],
+    ['dropped', { drop: ['users.street', 'users.city'] }],
+    ['migrated away', { migrate: { users: { 2: ({ id }: any) => ({ id }) } } }],
+  ])('of a row searches for the texts of a field that was %s, unless another row shares them', async (_how, more) => {
+    const { run } = releaseFolder(snapshots);
+    const events = { Shipped: z.object({ note: z.string() }) };
+    const rows = put('users', { id: 'u1', street: 'Mill Lane 4', city: 'York' }, { id: 'u2', city: 'York' });
+    await run(
+      { ...users({ street: text, city: text }), events },
+      rows,
+      emit('Shipped', { note: 'Mill Lane 4' }),
+      emit('Shipped', { note: 'York' }),
+    );
+    expect(await run({ ...users({}), events, ...more }, erase(), dataIn('s'))).toEqual([
+      { note: 'erased' },
+      { note: 'York' },
+    ]);
+  });
+
+  it('reaches unknown fields of events in the state', async () => {
+    const { run, bytes } = releaseFolder(snapshots);
+    const withType = (Sent: z.ZodType) => ({ ...users({ name: text }), streamsAsState: true, events: { Sent } });
+    await run(
+      withType(z.object({ to: text })),
+      put('users', { id: 'u1', name: 'SECRET' }),
+      emit('Sent', { to: 'SECRET' }),
+    );
+    await run(withType(z.object({})), erase(), save);
+    expect(bytes()).not.toContain('SECRET');
+    expect(await run(withType(z.object({ to: text })), dataIn('s'))).toEqual([{ to: 'erased' }]);
+  });
+
+  describe.each([false, true])('with streams as state: %s', (streamsAsState) => {
+    const withTypes = (events: object) => ({
+      ...users({ name: text }),
+      streamsAsState,
+      events: { Other: z.object({}), ...events },
+    });
+
+    it('is refused if a migration step would fail on what it writes, also by a release that lacks the step', async () => {
+      const { run, bytes } = releaseFolder(snapshots);
+      const url = 'https://example.org/ada';
+      await run(
+        withTypes({ Linked: z.object({ url: z.string() }) }),
+        put('users', { id: 'u1', name: url }),
+        emit('Linked', { url }),
+      );
+      const Linked = event(z.object({ host: z.string() }), {
+        migrate: { 2: (data: any) => ({ host: new URL(data.url).host }) },
+      });
+      await expect(run(withTypes({ Linked }), erase())).rejects.toThrow(/a migration step fails.*Nothing was erased/);
+      await expect(run(withTypes({}), erase())).rejects.toMatchObject({ reason: 'ReleaseTooOld', event: 'Linked' });
+      expect(bytes()).not.toContain('"erased"');
+      expect(await run(withTypes({ Linked }), dataIn('s'))).toEqual([{ host: 'example.org' }]);
+    });
+
+    it('is refused if a step would compose an erased text again, until its parts go, too', async () => {
+      const { run } = releaseFolder(snapshots);
+      const greet = emit('Greeted', { first: 'Ada', last: 'Lovelace' });
+      await run(
+        withTypes({ Greeted: z.object({ first: text, last: text }) }),
+        put('users', { id: 'u1', name: 'Ada Lovelace' }),
+        greet,
+      );
+      const Greeted = event(z.object({ name: text }), {
+        migrate: { 2: ({ first, last }: any) => ({ name: `${first} ${last}` }) },
+      });
+      await expect(run(withTypes({ Greeted }), erase())).rejects.toThrow('composes an erased text');
+      await run(withTypes({ Greeted }), erase({ texts: ['Ada', 'Lovelace'] }));
+      expect(await run(withTypes({ Greeted }), dataIn('s'))).toEqual([{ name: 'erased erased' }]);
+    });
+  });
+});

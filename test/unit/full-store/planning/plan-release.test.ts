@@ -1,0 +1,121 @@
+import { readdirSync } from 'node:fs';
+
+import { expect, it, vi } from 'vitest';
+import * as z from 'zod';
+
+import { effects, event, openStore, planRelease, upgrade, valueProjection } from '../../../../src/index.js';
+import { sharedLog } from '../../../../src/log-shared.js';
+import { BlockMedium } from '../../../support/memory-block-store.js';
+import { emit, put, releaseFolder, rowsWith, text, type Release } from '../../../support/releases.js';
+
+const Paid = z.object({ sum: z.int() });
+const fields = { tel: text, name: z.string(), state: z.enum(['a', 'b']), home: z.object({ zip: text }) };
+const first = { tables: { users: rowsWith(fields), notes: rowsWith() }, events: { Paid } };
+const user = { name: 'Ada', state: 'a', home: {} };
+
+async function planOf(release: Release) {
+  const { run, log, bytes, dir } = releaseFolder();
+  await run(first, put('users', { id: 'u1', ...user }, { id: 'u2', ...user }), emit('Paid', { sum: 1 }));
+  const before = [bytes(), readdirSync(dir)];
+  const plan = await planRelease({ ...first, ...release, log });
+  expect([bytes(), readdirSync(dir)]).toEqual(before);
+  return plan;
+}
+
+const withUsers = (shape: z.ZodRawShape, options?: object) => ({
+  tables: { ...first.tables, users: rowsWith(shape, options) },
+});
+const { tel: _, ...withoutTel } = fields;
+const { name: __, ...withoutName } = fields;
+const count = valueProjection({
+  name: 'count',
+  version: 1,
+  sources: { users: first.tables.users },
+  value: z.int(),
+  initial: 0,
+  on: { changes: { users: (n) => n + 1 } },
+});
+
+it('finds nothing for the same release, and says what it has tried', async () => {
+  const tried = { rows: 2, batches: 2, events: 1 };
+  expect(await planOf({})).toEqual({ problems: [], changes: [], goingBack: 'safe', overlapping: 'safe', tried });
+});
+
+it.each<[string, string, Release]>([
+  ['adds the table more', 'safe', { tables: { ...first.tables, more: rowsWith() } }],
+  ['adds the field users.home.city', 'safe', withUsers({ ...fields, home: z.object({ zip: text, city: text }) })],
+  [
+    'renames the field users.tel to phone',
+    'safe',
+    withUsers({ ...withoutTel, phone: text }, { fields: { phone: { aliases: ['tel'] } } }),
+  ],
+  ['renames the event type Paid to Settled', 'safe', { events: { Settled: event(Paid, { aliases: ['Paid'] }) } }],
+  ['removes the field users.tel', 'safe', withUsers(withoutTel)],
+  ['removes the field users.name', 'limited', withUsers(withoutName)],
+  ['makes the field users.name optional', 'limited', withUsers({ ...fields, name: text })],
+  [
+    'changes the field users.state from "a" | "b" to "a" | "b" | "c"',
+    'limited',
+    withUsers({ ...fields, state: z.enum(['a', 'b', 'c']) }),
+  ],
+  ['adds the event type Refunded', 'limited', { events: { Paid, Refunded: Paid } }],
+  ['drops the field users.tel', 'unsafe', { ...withUsers(withoutTel), drop: ['users.tel'] }],
+  ['drops the table notes', 'unsafe', { tables: { users: first.tables.users }, drop: 'all' }],
+  [
+    'merges notes and users into the table users',
+    'unsafe',
+    { tables: { users: rowsWith({}, { aliases: ['notes'] }) } },
+  ],
+  ['migrates the table notes from version 1 to 2', 'unsafe', { migrate: { notes: { 2: (row: object) => row } } }],
+  ['keeps streams as state', 'unsafe', { streamsAsState: true }],
+  [
+    'runs the upgrade u',
+    'limited',
+    { upgrades: [upgrade({ name: 'u', from: first.tables, to: first.tables, run() {} })] },
+  ],
+])('says that a release %s, which is %s', async (description, safety, release) => {
+  const changes = [{ description }];
+  expect(await planOf(release)).toMatchObject({ problems: [], changes, goingBack: safety, overlapping: safety });
+});
+
+it('says that a release builds a projection, which limits only an overlap', async () => {
+  const changes = [{ description: 'builds the projection count' }];
+  expect(await planOf({ projections: [count] })).toMatchObject({ changes, goingBack: 'safe', overlapping: 'limited' });
+});
+
+const fail = () => {
+  throw new Error('not this one');
+};
+
+it.each<[string, Release]>([
+  ['users: row.level: is required but missing', withUsers({ ...fields, level: z.int() })],
+  ['the migration step of users to version 2 threw', { migrate: { users: { 2: fail } } }],
+  ['the migration step of Paid to version 2 threw', { events: { Paid: event(Paid, { migrate: { 2: fail } }) } }],
+  ['in the unique index byName', withUsers(fields, { indexes: { byName: { on: ['name'], unique: true } } })],
+  ['not this one', { upgrades: [upgrade({ name: 'u', from: first.tables, to: first.tables, run: fail })] }],
+])('finds the problem "%s"', async (problem, release) => {
+  expect((await planOf(release)).problems).toEqual([expect.stringContaining(problem)]);
+});
+
+it('finds a step that fails only on a row that no longer exists', async () => {
+  const { run, log } = releaseFolder(true);
+  await run(
+    first,
+    put('notes', { id: 'gone' }),
+    (store) => store.transact((tx: any) => tx.notes.delete('gone')),
+    emit('Paid', { sum: 1 }),
+  );
+  const { problems } = await planRelease({ ...first, migrate: { notes: { 2: fail } }, log });
+  expect(problems).toEqual([expect.stringContaining('gone')]);
+});
+
+it('reads a shared log while its program runs, and neither appends nor runs effects', async () => {
+  const medium = new BlockMedium();
+  const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'n' });
+  const mails = (handler: () => unknown) => [effects({ name: 'mails', events: first.events, on: { Paid: handler } })];
+  await using store = await openStore({ ...first, log, effects: mails(() => Promise.reject(new Error('down'))) });
+  await emit('Paid', { sum: 1 })(store);
+  const [handler, last] = [vi.fn(), medium.last];
+  const plan = await planRelease({ ...first, ...withUsers(withoutTel), effects: mails(handler), log });
+  expect([plan.changes.length, plan.problems, medium.last, handler.mock.calls]).toEqual([1, [], last, []]);
+});
