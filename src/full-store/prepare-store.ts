@@ -65,6 +65,6 @@ export async function prepareStore(
   // Those of a snapshot were checked before it was written to the log.
   if (settings.snapshot === undefined) await checkReferencesInSlices(parts.engine, settings);
   await new ProjectionRebuilder(parts, writer).rebuildStale();
-  await recordRelease(durableLog, parts.written().schema, false);
+  await recordRelease(durableLog, parts.written().schema);
   return { parts, queue: queue!, writer, consumers };
 }

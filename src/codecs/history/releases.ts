@@ -107,12 +107,6 @@ export class Releases {
     throw new MemoirError('SchemaIncompatible', message, { reasons: [reason], reason: 'ReleaseTooOld' });
   }
 
-  /** The same for a schema that another process has just recorded, which may be the first one of the log. */
-  learnRecorded(schema: StoreSchema): void {
-    if (schema.record === undefined && this.#stored.releases.length === 0) this.start([schema]);
-    else this.learn(schema);
-  }
-
   /** The history with this release in it, and the ids of its names. */
   of(schema?: RunningSchema): RecordedRelease {
     return this.#place(schema, true);

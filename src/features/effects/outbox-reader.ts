@@ -6,7 +6,8 @@ import type { UntypedTableReader } from '../../projections/queries/table-reader.
 import type { ViewFactory } from '../../projections/queries/view-factory.js';
 import type { NewerEffects } from './missed-events.js';
 import type { Outbox } from './outbox.js';
-import { DELIVERIES_TABLE, EFFECTS_TABLE, type DeliveryRow, type EffectRow } from './outbox-tables.js';
+import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
+import { EFFECTS_TABLE, type DeliveryRow, type EffectRow } from './outbox-tables.js';
 import { DeliveryQueue } from './delivery-queue.js';
 
 export interface OutboxReaderParts {

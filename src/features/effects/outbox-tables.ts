@@ -2,15 +2,13 @@ import * as t from 'io-ts';
 
 import { invalidDefinition as invalid } from '../../platform/errors.js';
 import { definitionOf, plainTable, type TableDefinition } from '../../codecs/definitions/table.js';
+import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
 
 // The tables are in the store like any others, so that snapshots, replicas and exports have them. Only the store writes
 // them. A user's table cannot have their names in a store that has effects.
 
 /** A table with a row for each effect that has ever had something to do. */
 export const EFFECTS_TABLE = 'memoir.effects';
-
-/** A table with what is due or parked. */
-export const DELIVERIES_TABLE = 'memoir.deliveries';
 
 const EffectRow = t.strict({
   name: t.string,

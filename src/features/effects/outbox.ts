@@ -4,7 +4,8 @@ import { platform } from '../../platform/platform.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EffectDefinition } from './effect.js';
-import { DELIVERIES_TABLE, EFFECTS_TABLE, type DeliveryRow, type EffectRow } from './outbox-tables.js';
+import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
+import { EFFECTS_TABLE, type DeliveryRow, type EffectRow } from './outbox-tables.js';
 
 /** The batch that has an event. */
 type Origin = Pick<AnyBatch, 'offset' | 'at' | 'meta'> & { readonly id: string };

@@ -122,7 +122,7 @@ export function addEncoding({ settings, log, feed, written }: EncodingParts): vo
 
 export function createEncodings(settings: EncodingSettings, engine: Engine): Encodings {
   const { codec } = settings;
-  const written = cachedBySchema(engine, settings, (schema) => batchFormat(codec, storedSchema(schema)));
+  const written = cachedBySchema(engine, settings, (schema) => batchFormatFor(codec, schema));
   const current = cachedBySchema(engine, settings, (schema) => schema);
   const plain = cachedBySchema(engine, settings, (schema) => snapshotLayoutFor(codec, schema, NO_CONTENT));
   const withStreams = cachedBySchema(engine, settings, (schema) => snapshotLayoutFor(codec, schema, ONE_STREAM));
@@ -153,6 +153,10 @@ export function snapshotLayoutFor(codec: ByteCodec, today: CurrentSchema, conten
     events: events ?? (content.streams.size > 0 ? [] : undefined),
     record: record && { history: record.history, ids: { ...record.ids, ...ids } },
   });
+}
+
+export function batchFormatFor(codec: ByteCodec, today: CurrentSchema): BatchFormat {
+  return batchFormat(codec, storedSchema(today));
 }
 
 /** The schema that a store writes its data with. */

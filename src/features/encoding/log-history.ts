@@ -25,18 +25,15 @@ export async function loadHistory(releases: Releases | undefined, log: Log): Pro
   }
 }
 
-/**
- * Records a release that the log does not know, unless it can only do that with a batch.
- *
- * @param isShared true if other processes can open the log before this one has written to it
- */
-export async function recordRelease(log: ByteLog, schema: WrittenSchema, isShared: boolean): Promise<void> {
+/** Records a release that the log does not know, unless it is empty or can only do that with a batch. */
+export async function recordRelease(log: ByteLog, schema: WrittenSchema): Promise<void> {
   const newest = await log.newestSchema?.();
-  const stored = newest && schemaInNotes(newest.notes);
-  const { record } = schemaInNotes(schema.notes);
-  const isNew = (record?.history.releases.length ?? 0) > (stored?.record?.history.releases.length ?? 0);
-  const isOnly = stored === undefined && log.head === 0;
-  if (isOnly ? isShared : isNew) await log.recordSchema?.(schema);
+  if (newest === undefined && log.head === 0) return;
+  if (releasesIn(schema) > releasesIn(newest)) await log.recordSchema?.(schema);
+}
+
+function releasesIn(schema: WrittenSchema | undefined): number {
+  return (schema && schemaInNotes(schema.notes).record?.history.releases.length) ?? 0;
 }
 
 /** The schema of the release that has written to a log, or opened it, last. */

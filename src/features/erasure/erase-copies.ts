@@ -1,5 +1,6 @@
 import { freezePlain } from '../../codecs/values/plain-data.js';
-import { DELIVERIES_TABLE, type DeliveryRow } from '../effects/outbox-tables.js';
+import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
+import type { DeliveryRow } from '../effects/outbox-tables.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { Scrubber } from './scrubber.js';
 import { unknownFieldsOf } from '../../codecs/values/unknown-fields.js';

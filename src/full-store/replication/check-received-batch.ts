@@ -8,7 +8,8 @@ import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import { checkNextOffset } from './batch-applier.js';
-import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../features/effects/outbox-tables.js';
+import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
+import { EFFECTS_TABLE } from '../../features/effects/outbox-tables.js';
 import { refusal, type EventDefinitions } from '../../features/events/emitted-events.js';
 import { STREAM_TABLES } from '../../features/events/stream-state/stream-tables.js';
 

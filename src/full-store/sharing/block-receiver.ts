@@ -170,7 +170,7 @@ export class BlockReceiver {
       throw new MemoirError('LineageChanged', 'another process has restored the log, or renewed its lineage');
     log.checkNotErased(block);
     const recorded = block.bodies.length === 0 ? await log.newestSchema(block) : undefined;
-    if (recorded !== undefined) this.#parts.parts.settings.releases?.learnRecorded(schemaInNotes(recorded.notes));
+    if (recorded !== undefined) this.#parts.parts.settings.releases?.learn(schemaInNotes(recorded.notes));
     this.#apply(block, await log.entries(block));
   }
 

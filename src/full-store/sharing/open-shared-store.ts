@@ -29,6 +29,8 @@ import { keepProjections } from './projection-keeper.js';
 import { SharedLogStore, type SharedStoreParts } from './shared-log-store.js';
 import { SharedWriter } from './shared-writer.js';
 import { WriterElection } from './writer-election.js';
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { batchFormatFor } from '../../features/encoding/encoding-feature.js';
 
 /** Attempts to read a log from which the writer removes entries meanwhile. */
 const ATTEMPTS = 10;
@@ -54,7 +56,7 @@ export async function openSharedStore(
   try {
     if (log.warning !== undefined) settings.onError(log.warning);
     if (settings.snapshot !== undefined) await initializeLog(settings.snapshot, settings, log);
-    while (log.newest === undefined) await beginLog(log, plan.writers);
+    while (log.newest === undefined) await beginLog(log, plan.writers, settings);
     const turns = new AppendTurns(log);
     log.onAppend = () => turns.recordStart();
     const schedule = new SnapshotSchedule(plan.snapshotEvery, SNAPSHOT_LIMITS);
@@ -130,10 +132,11 @@ async function recordOrClose(shared: SharedWriter): Promise<void> {
   }
 }
 
-/** Appends the first block, which has the lineage of the log. */
-async function beginLog(log: BlockLog, writers: Writers): Promise<void> {
+/** Appends the first block, which has the lineage of the log and its first release. */
+async function beginLog(log: BlockLog, writers: Writers, settings: FullSettings): Promise<void> {
+  const { schema } = batchFormatFor(settings.codec, currentSchema(settings));
   try {
-    await log.claim(writers === 'many' ? ANY_PROCESS : log.process);
+    await log.claim(writers === 'many' ? ANY_PROCESS : log.process, schema);
   } catch (error) {
     // Another process has done it.
     if (!(error instanceof LogMoved)) throw error;

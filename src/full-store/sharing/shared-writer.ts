@@ -97,7 +97,7 @@ export class SharedWriter implements FullWriter {
   async recordRelease(): Promise<void> {
     const { parts, queue, log } = this.#parts;
     parts.settings.releases?.open();
-    await this.#untilAppended(() => queue.runExclusive(() => recordRelease(log, parts.written().schema, true)));
+    await this.#untilAppended(() => queue.runExclusive(() => recordRelease(log, parts.written().schema)));
   }
 
   get hasQueuedCalls(): boolean {

@@ -179,10 +179,17 @@ export class BlockLog extends BlockReader implements ByteLog {
     return BlockRewrite.begin({ store: this.#store, log: this, change, append, report: this.report });
   }
 
-  /** Makes this process, or every process, the writer. @throws (rejects) `Conflict` if another block came first */
-  async claim(writer: string = this.process): Promise<void> {
+  /**
+   * Makes this process, or every process, the writer.
+   *
+   * @param schema one to record in the same block
+   * @throws (rejects) `Conflict` if another block came first
+   */
+  async claim(writer: string = this.process, schema?: WrittenSchema): Promise<void> {
     const previous = this.writer;
-    await this.#put({ writer, address: writer === ANY_PROCESS ? undefined : this.#member.address });
+    if (schema !== undefined) await this.saveSchema(schema);
+    const address = writer === ANY_PROCESS ? undefined : this.#member.address;
+    await this.#put({ writer, address, ...(schema && { schema: schema.fingerprint }) });
     // It does no harm if it stays.
     if (previous !== writer) void this.endHeartbeat(previous).catch(this.report);
   }
