@@ -1,7 +1,8 @@
 /**
  * Writes the folders of a new format: `npx tsx test/golden/make.ts format-1`, or `events-1` for a store with events,
  * `ids-2` for one with generated ids, `erased-3` for one with erased values, `streams-4` for one with streams as
- * state, or `streams-5` for one with both. Existing folders are never written again: they stand for the data of users.
+ * state, `streams-5` for one with both, or `releases-6` and `releases-7` for several releases, without and with an
+ * erasure. Existing folders are never written again: they stand for the data of users.
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,6 +14,7 @@ import { writeErased } from './erased-history.js';
 import { writeIds } from './id-history.js';
 import { eventTables, goldenEvents, writeEvents } from './event-history.js';
 import { goldenTables, timeAfter, write } from './history.js';
+import { writeReleases } from './release-history.js';
 import { streamOptions, writeStreams } from './stream-history.js';
 
 const name = process.argv[2]!;
@@ -30,6 +32,8 @@ for (const codec of [avro, json]) {
     const store = await openStore({ ...streamOptions, log });
     await writeStreams(store, name === 'streams-5');
     await store.close();
+  } else if (name.startsWith('releases')) {
+    await writeReleases(log, name === 'releases-7');
   } else if (name.startsWith('ids')) {
     const store = await openStore({ tables: eventTables, log });
     await writeIds(store);

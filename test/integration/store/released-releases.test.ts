@@ -1,0 +1,53 @@
+import { cpSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import * as t from 'io-ts';
+import { describe, expect, it } from 'vitest';
+
+import { avro } from '../../../src/avro.js';
+import { json, openStore, table } from '../../../src/index.js';
+import { fileLog } from '../../../src/log-file.js';
+import { first, second } from '../../golden/release-history.js';
+import { dataIn, releaseFolder, rowsOf } from '../../support/releases.js';
+import { root } from '../../support/repository.js';
+
+const folders = ['releases-50a5953', 'releases-6', 'releases-7'];
+const cases = folders.flatMap((folder) =>
+  [avro, json].flatMap((codec) => [true, false].map((hasSnapshot) => ({ folder, codec, hasSnapshot }))),
+);
+
+describe.each(cases)(
+  '$folder with rows as $codec.name, with its snapshot: $hasSnapshot',
+  ({ folder, codec, hasSnapshot }) => {
+    function copiedLog() {
+      const { dir } = releaseFolder();
+      cpSync(join(root, 'test/golden', folder, codec.name), dir, { recursive: true });
+      if (!hasSnapshot) for (const file of readdirSync(dir)) if (file.startsWith('snapshot')) rmSync(join(dir, file));
+      return fileLog({ dir, codec });
+    }
+
+    it('has all rows and events, and lets its first release go on', async () => {
+      const log = copiedLog();
+      const store = await openStore({ ...second, log });
+      expect(rowsOf('tasks')(store)).toEqual([
+        { id: 'a', phone: 'tel of a', level: 1 },
+        { id: 'b', phone: 'phone of b', level: 2, note: 'kept' },
+      ]);
+      expect(dataIn('s')(store)).toEqual([{ sum: 1 }]);
+      await store.close();
+      await using older = await openStore({ ...first, log });
+      expect(rowsOf('jobs')(older)).toEqual([
+        { id: 'a', tel: 'tel of a' },
+        { id: 'b', tel: 'phone of b' },
+      ]);
+    });
+
+    it('gives a migration step the fields that it reads, under either name', async () => {
+      const Task = t.strict({ id: t.string, both: t.string });
+      const tasks = table(Task, { primaryKey: 'id', aliases: ['jobs'] });
+      const migrate = { tasks: { 2: ({ id, tel, phone }: any) => ({ id, both: tel ?? phone ?? '' }) } };
+      await using store = await openStore({ tables: { tasks }, migrate, log: copiedLog() });
+      expect(rowsOf('tasks')(store).map(({ both }) => both)).toEqual(['tel of a', 'phone of b']);
+    });
+  },
+);
