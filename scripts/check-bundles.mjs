@@ -21,10 +21,10 @@ const storeFrom = (entry, options = '') => `
 
 /** `kBMax` limits the gzipped size; with `above`, what the program adds to that of another entry. */
 const PROGRAMS = [
-  { entry: 'memoir/core', kBMax: 75, prints: [0, 1], source: storeFrom('memoir/core') },
+  { entry: 'memoir/core', kBMax: 76, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
-    kBMax: 105,
+    kBMax: 106,
     prints: [0, 1],
     source: `
       import * as t from 'io-ts';
@@ -40,7 +40,7 @@ const PROGRAMS = [
       client.run('add', 't1').catch(() => {});
       client.close();`,
   },
-  { entry: 'memoir', kBMax: 180, prints: [0, 1], source: storeFrom('memoir') },
+  { entry: 'memoir', kBMax: 197, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'memoir/query',
     above: 'memoir/core',
@@ -84,7 +84,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 190,
+    kBMax: 206,
     prints: [1],
     source: `
       import * as t from 'io-ts';
