@@ -29,7 +29,7 @@ export class SchemaMapping {
     // Without a history of its own, a reader knows two releases: the writer and itself.
     this.#ofReader = today.releases?.of(today) ?? addRelease(inferHistory([written]), today);
     this.history = this.#ofReader.history;
-    this.#ofWriter = { history: this.history, ids: written.record?.ids ?? {} };
+    this.#ofWriter = { ids: {}, release: -1, ...written.record, history: this.history };
     for (const kind of ['tables', 'events'] as const)
       for (const one of today[kind] ?? []) this.#defined.set(rootIdentityOf(one.name, kind, this.#ofReader), one);
   }

@@ -17,6 +17,7 @@ export interface KeptSchema {
 
 /** A stored table that the definitions lack. Its name in both schemas is the same under all its stored names. */
 export interface UnknownTable {
+  /** The general one if rows mean something else when another release writes them: they may lack a default. */
   readonly asWritten: KeptSchema;
   /** Fits the rows of all releases with this version: it has the key, and all other values as unknown ones. */
   readonly general: KeptSchema;
@@ -34,9 +35,11 @@ export function unknownTable(mapping: SchemaMapping, stored: TableSchema): Unkno
   const fields = primaryKey.map((field) => ({ name: field, shape: { kind: 'plain' }, optional: false }) as const);
   const row: RecordShape = { kind: 'record', name: 'Row', fields };
   const [first, second] = [toIds(writer), fromIds(new PlacedDefinition({ row, version, identity, release, ids: {} }))];
+  const general = { schema: { ...stored, name, primaryKey, row: withUnknownField(row) }, ids: ownId };
+  const own = { schema: { ...stored, name }, ids: { ...ownId, ...fieldIds } };
   return {
-    asWritten: { schema: { ...stored, name }, ids: { ...ownId, ...fieldIds } },
-    general: { schema: { ...stored, name, primaryKey, row: withUnknownField(row) }, ids: ownId },
+    asWritten: writer.optionalWithDefault.length === 0 ? own : general,
+    general,
     generalize(written) {
       const converted = second(first(written, unknownValuesOf(written)));
       return withUnknownValues(converted.row, converted.unknown);

@@ -29,6 +29,8 @@ export interface Definitions extends StoreSchema {
   readonly tables: readonly (TableSchema & Definition)[];
   readonly events: readonly Definition[] | undefined;
   readonly drop?: Drop | undefined;
+  /** True if these are only what the schema of a file says. */
+  readonly isInferred?: boolean;
   /** The name of the effect and the event type of each handler. */
   readonly handlers?: readonly (readonly [effect: string, event: string])[] | undefined;
 }
@@ -37,8 +39,6 @@ export interface Definitions extends StoreSchema {
 export interface RecordedRelease extends SchemaRecord {
   /** The first release with the same tables and event types. */
   readonly firstWithSchema: number;
-  /** The first one that has the same options, too. */
-  readonly release: number;
 }
 
 /**
@@ -64,6 +64,7 @@ export function addRelease(before: SchemaHistory, definitions: Definitions, isIn
     history.releases.push({
       schema,
       ...(options !== undefined && { options }),
+      ...(definitions.isInferred === true && { isInferred: true }),
       ...(Object.keys(ids).length > 0 && { ids }),
       ...(handlers.length > 0 && { handlers }),
     });
@@ -80,7 +81,11 @@ export function inferHistory(schemas: readonly StoreSchema[]): SchemaHistory {
   for (const { tables, events, record } of schemas) {
     const digest = schemaDigest({ tables, events });
     if (record === undefined && !history.releases.some(({ schema }) => schema === digest))
-      ({ history } = addRelease(history, { tables: tables.map(stored), events: events?.map(stored) }));
+      ({ history } = addRelease(history, {
+        tables: tables.map(stored),
+        events: events?.map(stored),
+        isInferred: true,
+      }));
   }
   return history;
 }
@@ -146,7 +151,9 @@ class ReleaseRecorder {
   #definition(definition: Definition, root: Claim<RootIdentity>, recordedIds: Ids | undefined): Ids {
     const { name, version, row } = definition;
     const { history } = this;
-    const since = this.#sinceOf(definition, root.identity);
+    const firstRelease = this.#firstReleaseOf(definition, root.identity);
+    // Files do not say which defaults their writer had, so those of the same definition count as its own.
+    const since = history.releases.every(({ isInferred }) => isInferred) ? firstRelease : this.#release;
     const recorded = this.#versionOf(definition, root.identity);
     const notes = notesOf(row, name);
     const ids: Record<string, string> = root.id === name ? {} : { '': root.id };
@@ -174,8 +181,7 @@ class ReleaseRecorder {
     return ids;
   }
 
-  /** The first release with this definition. */
-  #sinceOf(definition: Definition, { definitions }: RootIdentity): number {
+  #firstReleaseOf(definition: Definition, { definitions }: RootIdentity): number {
     const digest = definitionDigest(definition);
     const known = definitions.find(([one]) => one === digest);
     if (known === undefined) definitions.push([digest, this.#release]);

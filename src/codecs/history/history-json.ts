@@ -4,18 +4,18 @@ import { ValueError } from '../bytes/value-error.js';
 import { readShape } from '../schema/parse-shape.js';
 import type { SchemaRecord } from './schema-history.js';
 
-export function recordToJson({ history, ids }: SchemaRecord): string {
-  return JSON.stringify({ ...history, ids });
+export function recordToJson({ history, ids, release }: SchemaRecord): string {
+  return JSON.stringify({ ...history, ids, release });
 }
 
 /** Parses the result of `recordToJson`. @throws a `ValueError` `Damaged` */
 export function recordFromJson(text: string): SchemaRecord {
   const data = parseJson(text);
   if (!recordCodec().is(data)) throw new ValueError('Damaged', 'has an invalid history of its schema');
-  const { ids, ...history } = data as SchemaRecord['history'] & Pick<SchemaRecord, 'ids'>;
+  const { ids, release, ...history } = data as SchemaRecord['history'] & Omit<SchemaRecord, 'history'>;
   for (const { versions } of [...history.tables, ...history.events])
     for (const version of versions) version.row = readShape(version.row);
-  return { history, ids };
+  return { history, ids, release };
 }
 
 function parseJson(text: string): unknown {
@@ -45,6 +45,16 @@ function recordCodec(): { readonly is: (data: unknown) => boolean } {
   const definitions = t.array(t.tuple([t.string, t.number]));
   const roots = t.array(t.intersection([Identity, t.type({ definitions, versions: t.array(Version) })]));
   const handlers = t.array(t.tuple([t.string, t.string]));
-  const releases = t.array(object({ schema: t.string }, { options: t.string, ids: SchemaIds, handlers }));
-  return t.type({ releases, tables: roots, events: roots, merges: t.number, needsIds: t.boolean, ids: SchemaIds });
+  const releases = t.array(
+    object({ schema: t.string }, { options: t.string, isInferred: t.boolean, ids: SchemaIds, handlers }),
+  );
+  return t.type({
+    releases,
+    tables: roots,
+    events: roots,
+    merges: t.number,
+    needsIds: t.boolean,
+    ids: SchemaIds,
+    release: t.number,
+  });
 }

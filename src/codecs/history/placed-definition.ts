@@ -21,6 +21,8 @@ export interface Placement {
   readonly identity: RootIdentity | undefined;
   /** The first release with this definition; −1 if the history does not have it. */
   readonly release: number;
+  /** The release that uses it, which knows the defaults up to itself. Default: that first one. */
+  readonly usedBy?: number;
 }
 
 /** A definition of a table or an event type, with the meaning that its names have in a history. */
@@ -30,14 +32,16 @@ export class PlacedDefinition implements Placement {
   readonly ids: Ids;
   readonly identity: RootIdentity | undefined;
   readonly release: number;
+  readonly usedBy: number;
   readonly root: Position;
 
-  constructor({ row, version, ids, identity, release }: Placement) {
+  constructor({ row, version, ids, identity, release, usedBy = release }: Placement) {
     this.row = row;
     this.version = version;
     this.ids = ids;
     this.identity = identity;
     this.release = release;
+    this.usedBy = Math.max(usedBy, release);
     this.root = Position.ofRow(row);
   }
 
@@ -45,7 +49,13 @@ export class PlacedDefinition implements Placement {
     const identity = rootIdentityOf(definition.name, kind, record);
     const digest = definitionDigest(definition);
     const release = identity?.definitions.find(([one]) => one === digest)?.[1] ?? -1;
-    return new PlacedDefinition({ ...definition, ids: idsOf(record.ids, kind, definition.name), identity, release });
+    return new PlacedDefinition({
+      ...definition,
+      ids: idsOf(record.ids, kind, definition.name),
+      identity,
+      release,
+      usedBy: record.release,
+    });
   }
 
   idAt({ path, name }: Position): string {
@@ -76,7 +86,7 @@ export class PlacedDefinition implements Placement {
   /** True if rows of this definition that lack a field do not get its default: their writer knew of it. */
   omitsOnPurpose(position: Position): boolean {
     const isOptional = position.definitions.some(({ optional, isUnknown }) => optional && isUnknown !== true);
-    return isOptional && (this.defaultAt(position)?.since ?? Infinity) <= this.release;
+    return isOptional && (this.defaultAt(position)?.since ?? Infinity) <= this.usedBy;
   }
 
   /** Its optional fields that have a default. */

@@ -22,6 +22,8 @@ export interface Release {
   readonly schema: string;
   /** A digest of its aliases, defaults, `drop` and effects; absent if it has none, or if they are not known. */
   readonly options?: string;
+  /** True if it is known only from the schema of a file. */
+  readonly isInferred?: boolean;
   readonly ids?: SchemaIds;
   /** Its handlers, each as the name of the effect and the id of the event type. */
   readonly handlers?: readonly (readonly [effect: string, event: string])[];
@@ -45,7 +47,7 @@ export interface Identity {
 /** What a field has in rows that were written without it. */
 export interface FieldDefault {
   readonly version: number;
-  /** Rows of definitions from this release on lack the field on purpose. */
+  /** Rows that this release or a later one has written lack the field on purpose. */
   readonly since: number;
   /** The id of a field whose value it gets. */
   readonly copy?: string;
@@ -86,6 +88,8 @@ export type Kind = 'tables' | 'events';
 export interface SchemaRecord {
   readonly history: SchemaHistory;
   readonly ids: SchemaIds;
+  /** The first release with this schema and its options; −1 if that is not known. */
+  readonly release: number;
 }
 
 export function emptyHistory(): SchemaHistory {

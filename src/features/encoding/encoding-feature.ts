@@ -151,7 +151,7 @@ export function snapshotLayoutFor(codec: ByteCodec, today: CurrentSchema, conten
   return new SnapshotLayout(codec, {
     tables: [...tables, ...kept.map(({ schema }) => schema)].sort(byName),
     events: events ?? (content.streams.size > 0 ? [] : undefined),
-    record: record && { history: record.history, ids: { ...record.ids, ...ids } },
+    record: record && { ...record, ids: { ...record.ids, ...ids } },
   });
 }
 

@@ -88,7 +88,11 @@ export class UnknownTables {
     const { name } = of.general.schema;
     const known = this.#tables.get(name);
     if (known === undefined || known.rows.size === 0) {
-      const table: KeptTable = { newest: of, mix: 'same', rows: new Map() };
+      const table: KeptTable = {
+        newest: of,
+        mix: of.asWritten === of.general ? 'definitions' : 'same',
+        rows: new Map(),
+      };
       this.#tables.set(name, table);
       return table;
     }

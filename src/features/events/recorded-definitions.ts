@@ -27,7 +27,7 @@ export function fittingDefinition(
   files: readonly StoreSchema[],
 ): RecordedDefinition {
   const stored = files.flatMap((file) => {
-    const record = { history, ids: file.record?.ids ?? {} };
+    const record = { ids: {}, release: -1, ...file.record, history };
     const own = (file[kind] ?? []).filter(({ name }) => rootIdentityOf(name, kind, record) === identity);
     return own.map((schema) => ({ schema, writer: PlacedDefinition.of(schema, kind, record) }));
   });

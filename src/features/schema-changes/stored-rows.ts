@@ -33,7 +33,7 @@ export function storedRows({ metadata, settings, engine }: EncodingParts, name: 
   if (keptAs === undefined) return { keptAs, rows: [] };
   const { schema, ids } = unknown.schemaOf(keptAs);
   // The history of the store applies; only the ids are the table's own.
-  const own = { history: emptyHistory(), ids: { [`tables.${keptAs}`]: ids } };
+  const own = { history: emptyHistory(), ids: { [`tables.${keptAs}`]: ids }, release: -1 };
   const mapping = SchemaMapping.of({ tables: [schema], events: undefined, record: record && own }, today);
   checkReadable(mapping, 'the stored table');
   const convert = tableConverter(mapping, schema, mapping.tableOf(keptAs)!) ?? ((row: Row): Row => row);

@@ -162,6 +162,16 @@ describe.each([
       expect(await run(withLevel(z.int().optional(), 1, { more: text }), levels)).toEqual([1, undefined, 1]);
     });
 
+    it('that is added to an optional field fills the rows that lack it, whoever has kept them', async () => {
+      const { run } = releaseFolder(snapshots);
+      const withOther = ({ tables }: any) => ({ tables: { ...tables, other: rowsWith() } });
+      await run(withOther(users({})), put('users', { id: 'a' }));
+      await run(withOther(withLevel(z.int().optional())), put('users', { id: 'b' }));
+      await run(withOther(withLevel(z.int().optional(), 1)), put('users', { id: 'c' }));
+      await run({}, put('other', { id: 'o' }));
+      expect(await run(withLevel(z.int().optional()), levels)).toEqual([1, 1, undefined]);
+    });
+
     it('applies within lists', async () => {
       const { run } = releaseFolder(snapshots);
       await run(users({ items: z.array(z.object({ sku: text })) }), put('users', { id: 'a', items: [{}] }));
