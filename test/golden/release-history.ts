@@ -2,6 +2,7 @@
 import * as t from 'io-ts';
 
 import { event, openStore, table, type LogPlan } from '../../src/index.js';
+import type { Store } from '../model/harness/store-types.js';
 
 const text = t.union([t.string, t.undefined]);
 const Paid = t.strict({ sum: t.Int });
@@ -20,19 +21,19 @@ export const second = {
 export const third = { tables: { tasks: jobs({ phone: text, level: t.Int }, renamed) }, events: second.events };
 
 export async function writeReleases(log: LogPlan, erases: boolean): Promise<void> {
-  const run = async (release: object, work: (store: any) => Promise<unknown>): Promise<void> => {
+  const run = async (release: object, work: (store: Store) => unknown): Promise<void> => {
     await using store = await openStore({ ...(release as typeof first), log });
-    await work(store);
+    await work(store as unknown as Store);
   };
   await run(first, (store) =>
-    store.transact((tx: any) => {
-      for (const id of ['a', 'gone']) tx.jobs.insert({ id, tel: `tel of ${id}`, old: 'old' });
+    store.transact((tx) => {
+      for (const id of ['a', 'gone']) tx['jobs']!.insert({ id, tel: `tel of ${id}`, old: 'old' });
       tx.emit('Paid', { sum: 1 }, { stream: 's' });
     }),
   );
-  await run(second, (store) => store.transact((tx: any) => tx.tasks.insert({ id: 'b', level: 2, note: 'kept' })));
+  await run(second, (store) => store.transact((tx) => tx['tasks']!.insert({ id: 'b', level: 2, note: 'kept' })));
   await run(third, async (store) => {
-    await store.transact((tx: any) => [tx.tasks.update('b', { phone: 'phone of b' }), tx.tasks.delete('gone')]);
+    await store.transact((tx) => [tx['tasks']!.update('b', { phone: 'phone of b' }), tx['tasks']!.delete('gone')]);
     await store.saveSnapshot();
     if (erases) await store.erase({ table: 'tasks', key: 'gone' });
   });

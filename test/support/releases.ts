@@ -6,12 +6,13 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import * as z from 'zod';
 
-import { openStore, table } from '../../src/index.js';
+import { openStore, table, type LogPlan } from '../../src/index.js';
 import { fileLog } from '../../src/log-file.js';
+import type { Row, Store } from '../model/harness/store-types.js';
 
-/** The tests change definitions freely, so their stores have no types. */
-export type Release = Record<string, any>;
-export type Work<A = unknown> = (store: any) => A | Promise<A>;
+/** The options of a store. The tests change its definitions freely, so it is typed loosely. */
+export type Release = Readonly<Record<string, unknown>>;
+export type Work = (store: Store) => unknown;
 
 export const text = z.string().optional();
 
@@ -19,20 +20,26 @@ export const text = z.string().optional();
 export const rowsWith = (fields: z.ZodRawShape = {}, options: object = {}) =>
   table(z.object({ id: z.string(), ...fields }), { primaryKey: 'id', ...options });
 
-export const rowsOf = (name: string) => (store: any) => [...store.now()[name].scan()];
+export const rowsOf = (name: string) => (store: Store) => [...store.now()[name]!.scan()];
 
 export const put =
-  (name: string, ...rows: object[]) =>
-  (store: any) =>
-    store.transact((tx: any) => rows.map((row) => tx[name].put(row)));
+  (name: string, ...rows: Row[]) =>
+  (store: Store) =>
+    store.transact((tx) => rows.map((row) => tx[name]!.put(row)));
 
 export const emit =
-  (type: string, data: object, stream = 's') =>
-  (store: any) =>
-    store.transact((tx: any) => tx.emit(type, data, { stream }));
+  (type: string, data: Row, stream = 's') =>
+  (store: Store) =>
+    store.transact((tx) => tx.emit(type, data, { stream }));
 
-export const dataIn = (stream: string) => (store: any) =>
-  Array.from(store.stream(stream).read(), (one: any) => one.data);
+export const dataIn = (stream: string) => (store: Store) => Array.from(store.stream(stream).read(), (one) => one.data);
+
+/** Without tables of its own, a release has the table `other`. */
+export async function openRelease(release: Release, log: LogPlan) {
+  return (await openStore({ tables: { other: rowsWith() }, ...release, log })) as unknown as Store & {
+    sync(): Promise<void>;
+  };
+}
 
 /** A folder that is removed after the test. @param savesSnapshots true if each release saves one before it closes */
 export function releaseFolder(savesSnapshots = false) {
@@ -43,13 +50,13 @@ export function releaseFolder(savesSnapshots = false) {
     dir,
     log,
     /** Opens the folder with a release, does each work, and returns the result of the last one. */
-    async run(release: Release, ...works: Work[]): Promise<any> {
-      await using store = await openStore({ tables: { other: rowsWith() }, ...release, log });
+    async run<A = Row[]>(release: Release, ...works: Work[]): Promise<A> {
+      await using store = await openRelease(release, log);
       let result: unknown;
       for (const work of works) result = await work(store);
       store.check();
       if (savesSnapshots) await store.saveSnapshot();
-      return result;
+      return result as A;
     },
     /** The bytes of its segments and snapshots. */
     bytes: () =>

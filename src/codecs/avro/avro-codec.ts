@@ -6,8 +6,7 @@ import type { ByteCodec, RowReader } from '../schema/byte-codec.js';
 import type { ByteReader } from '../bytes/byte-reader.js';
 import type { ByteWriter } from '../bytes/byte-writer.js';
 import { ValueError } from '../bytes/value-error.js';
-import { isSameShape } from '../evolution/schema-resolution.js';
-import { shapeConverter, type ConvertValue } from '../evolution/shape-converter.js';
+import { convertingReader } from '../evolution/shape-converter.js';
 import { recordPrefetcher, type PrefetchRecords } from '../shapes/record-prefetcher.js';
 import { writeCanonical } from '../values/canonical-bytes.js';
 import { avscTypeOf } from './avsc-type.js';
@@ -22,7 +21,7 @@ import { rowWriter, type Write } from './row-writer.js';
 export const avro: ByteCodec = {
   name: 'avro',
   coder(shape, namespace) {
-    const { type, schema } = avscTypeOf(shape, namespace, false);
+    const { type, schema } = avscTypeOf(shape, namespace);
     const writeByAvsc: Write = (row, to) => write(type, row, to);
     const coder = { schema, read: rowReader(type) };
     if (shape.kind !== 'record') return { ...coder, write: writeByAvsc };
@@ -55,10 +54,8 @@ export const avro: ByteCodec = {
       },
     };
   },
-  resolver(writer, reader, namespace) {
-    if (isSameShape(writer, reader)) return rowReader(avscTypeOf(reader, namespace, false).type);
-    return rowReader(avscTypeOf(writer, namespace, true).type, shapeConverter(writer, reader));
-  },
+  resolver: (writer, reader, namespace) =>
+    convertingReader(rowReader(avscTypeOf(writer, namespace).type), writer, reader),
 };
 
 function writeSeparately(writeRow: Write): WriteWithCanonical {
@@ -85,7 +82,7 @@ function write(type: avsc.Type, row: unknown, to: ByteWriter): void {
   to.at = end;
 }
 
-function rowReader(type: avsc.Type, translate?: ConvertValue): RowReader {
+function rowReader(type: avsc.Type): RowReader {
   return (from) => {
     const { byteOffset } = from.bytes;
     const found = decode(type, from, byteOffset);
@@ -94,7 +91,7 @@ function rowReader(type: avsc.Type, translate?: ConvertValue): RowReader {
     if (found.offset < 0 || end > from.end)
       throw new ValueError('Damaged', `ends within a row that begins at byte ${from.at}`);
     from.at = end;
-    return translate === undefined ? found.value : translate(found.value);
+    return found.value;
   };
 }
 

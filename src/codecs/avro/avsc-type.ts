@@ -15,15 +15,15 @@ export interface AvscType {
   readonly schema: AvroSchema;
 }
 
-/** Compiles the avsc type of a shape. With `branches`, union values are read as `UnionValue`. */
-export function avscTypeOf(shape: Shape, namespace: string, branches: boolean): AvscType {
+/** Compiles the avsc type of a shape. */
+export function avscTypeOf(shape: Shape, namespace: string): AvscType {
   const schemas = new AvroSchemaBuilder(namespace);
   const schema = schemas.of(shape);
   const names = namedShapes(shape);
   const scalars = new Map<unknown, TapType>();
   const typeHook = (part: unknown, options: TypeOptions): TapType | undefined => {
     const origin = schemas.origins.get(part);
-    if (origin !== undefined) return typeOfOrigin(origin, names, branches, part, options);
+    if (origin !== undefined) return typeOfOrigin(origin, names, part, options);
     const cached = scalars.get(part);
     if (cached !== undefined) return cached;
     const custom = scalarType(part, options);
@@ -57,13 +57,7 @@ function scalarType(part: unknown, options: TypeOptions): TapType | undefined {
   }
 }
 
-function typeOfOrigin(
-  origin: Origin,
-  names: NamedShapes,
-  branches: boolean,
-  part: unknown,
-  options: TypeOptions,
-): TapType | undefined {
+function typeOfOrigin(origin: Origin, names: NamedShapes, part: unknown, options: TypeOptions): TapType | undefined {
   switch (origin.kind) {
     case 'enum':
       return enumType(origin, part, options);
@@ -78,12 +72,12 @@ function typeOfOrigin(
     case 'some':
       return someType(part, options);
     case 'union':
-      return unionType(branchSelector(origin, names), branches, part, options);
+      return unionType(branchSelector(origin, names), part, options);
     case 'optional': {
       const { shape } = origin;
       const isChoice = shape.kind === 'union' && (part as readonly unknown[]).length > 2;
       const choose = isChoice ? branchSelector(shape, names) : undefined;
-      return optionalType(choose, branches && isChoice, part, options);
+      return optionalType(choose, part, options);
     }
     default:
       return undefined;

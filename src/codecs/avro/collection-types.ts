@@ -1,4 +1,4 @@
-import { UnionValue, type SelectBranch } from '../shapes/union-branch.js';
+import type { SelectBranch } from '../shapes/union-branch.js';
 import { fromEnumValue } from '../shapes/enum-value.js';
 import { ValueError } from '../bytes/value-error.js';
 import { setOwn } from '../values/plain-data.js';
@@ -62,12 +62,11 @@ export function enumType({ values }: EnumShape, schema: unknown, options: TypeOp
 }
 
 /** A union of unwrapped values. avsc's own type would require a wrapper around each. */
-export function unionType(choose: SelectBranch, branches: boolean, schema: unknown, options: TypeOptions): TapType {
+export function unionType(choose: SelectBranch, schema: unknown, options: TypeOptions): TapType {
   class ChoiceType extends types.WrappedUnionType {
     override _read(tap: Tap): unknown {
       const index = tap.readLong();
-      const value = branchAt(this.types, index, tap)._read(tap);
-      return branches ? new UnionValue(index, value) : value;
+      return branchAt(this.types, index, tap)._read(tap);
     }
 
     override _write(tap: Tap, value: unknown): void {
@@ -83,20 +82,13 @@ export function unionType(choose: SelectBranch, branches: boolean, schema: unkno
  * An optional field, whose absent value is undefined in rows and null in Avro.
  *
  * @param choose selects the branch of a present value; undefined if there is only one
- * @param branches true to read the values of a union as `UnionValue`
  */
-export function optionalType(
-  choose: SelectBranch | undefined,
-  branches: boolean,
-  schema: unknown,
-  options: TypeOptions,
-): TapType {
+export function optionalType(choose: SelectBranch | undefined, schema: unknown, options: TypeOptions): TapType {
   class OptionalType extends types.WrappedUnionType {
     override _read(tap: Tap): unknown {
       const index = tap.readLong();
       if (index === 0) return undefined;
-      const value = branchAt(this.types, index, tap)._read(tap);
-      return branches ? new UnionValue(index - 1, value) : value;
+      return branchAt(this.types, index, tap)._read(tap);
     }
 
     override _write(tap: Tap, value: unknown): void {

@@ -37,7 +37,7 @@ export function isSameShape(writer: Shape, reader: Shape): boolean {
 }
 
 /** Matches the writer's shape with the reader's by Avro's rules of schema resolution. */
-export class SchemaResolution {
+class SchemaResolution {
   readonly writers: NamedShapes;
   readonly readers: NamedShapes;
   /** The pairs of named types being compared; a recursive reference to one is assumed to be compatible. */
@@ -131,12 +131,12 @@ function pathInOptions(path: string): string {
 }
 
 /** The writer's field for a field of the reader: that of the same name, else of one of its aliases. */
-export function writtenField({ name, aliases = [] }: FieldShape, { fields }: RecordShape): FieldShape | undefined {
+function writtenField({ name, aliases = [] }: FieldShape, { fields }: RecordShape): FieldShape | undefined {
   return fields.find((field) => field.name === name) ?? fields.find((field) => aliases.includes(field.name));
 }
 
 /** True if values can be converted between the kinds: integers to numbers and bigints, and safe bigints to integers. */
-export function isPromotable(from: string, to: string): boolean {
+function isPromotable(from: string, to: string): boolean {
   return (from === 'int' && (to === 'number' || to === 'bigint')) || (from === 'bigint' && to === 'int');
 }
 

@@ -8,8 +8,7 @@ import { writeCanonical } from '../values/canonical-bytes.js';
 import type { Row } from '../definitions/index-definition.js';
 import type { WriteWithCanonical } from './canonical-record-writer.js';
 import { recordPrefetcher, type PrefetchRecords } from '../shapes/record-prefetcher.js';
-import { isSameShape } from '../evolution/schema-resolution.js';
-import { shapeConverter } from '../evolution/shape-converter.js';
+import { convertingReader } from '../evolution/shape-converter.js';
 
 /** The default codec: each row is an Avro string that contains JSON. It needs no code generation. */
 export const json: ByteCodec = {
@@ -34,15 +33,10 @@ export const json: ByteCodec = {
         writeBoth ??= jsonAndCanonicalWriter(shape) ?? writeSeparately;
         writeBoth(row as Row, to, canonical);
       }),
-      read: rowReader(jsonReader(shape, false)),
+      read: rowReader(jsonReader(shape)),
     };
   },
-  resolver(writer, reader) {
-    if (isSameShape(writer, reader)) return rowReader(jsonReader(reader, false));
-    const read = jsonReader(writer, true);
-    const translate = shapeConverter(writer, reader);
-    return rowReader((parsed) => translate(read(parsed)));
-  },
+  resolver: (writer, reader) => convertingReader(rowReader(jsonReader(writer)), writer, reader),
 };
 
 /** Writes rows as strings. Writes nothing if `write` throws. */

@@ -1,6 +1,5 @@
 import { fromEnumValue } from '../shapes/enum-value.js';
 import { ValueError } from '../bytes/value-error.js';
-import { UnionValue } from '../shapes/union-branch.js';
 import { branchesByJsonType, jsonType } from './json-types.js';
 import { namedShapes, type NamedShapes } from '../shapes/named-shapes.js';
 import { recordReader } from './record-reader.js';
@@ -19,20 +18,18 @@ import type { EnumShape, RecordShape, ScalarShape, Shape, TupleShape, UnionShape
 /** Reads a value from the result of `JSON.parse`. @throws `ValueError` `Damaged` */
 export type FromJson = (json: unknown) => unknown;
 
-/** Compiles a reader for the JSON of a shape. With `branches`, union values are read as `UnionValue`. */
-export function jsonReader(shape: Shape, branches: boolean): FromJson {
-  return new Readers(namedShapes(shape), branches).of(shape);
+/** Compiles a reader for the JSON of a shape. */
+export function jsonReader(shape: Shape): FromJson {
+  return new Readers(namedShapes(shape)).of(shape);
 }
 
 /** Compiles the readers of nested shapes; that of each named shape only once. */
 class Readers {
   readonly #names: NamedShapes;
-  readonly #branches: boolean;
   readonly #named = new Map<string, FromJson>();
 
-  constructor(names: NamedShapes, branches: boolean) {
+  constructor(names: NamedShapes) {
     this.#names = names;
-    this.#branches = branches;
   }
 
   of(shape: Shape): FromJson {
@@ -96,7 +93,7 @@ class Readers {
       const [index, item] = locate(json);
       const read = readers[index];
       if (read === undefined) throw unexpectedJson('a branch of a union', json);
-      return this.#branches ? new UnionValue(index, read(item)) : read(item);
+      return read(item);
     };
   }
 }

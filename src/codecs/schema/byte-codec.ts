@@ -17,7 +17,7 @@ export interface ByteCodec {
   coder(shape: Shape, namespace: string): RowCoder;
   /**
    * Compiles a decoder that converts rows from the writer's shape to the reader's, by Avro's schema resolution rules.
-   * The caller has checked the shapes with `shapeIncompatibilities`. A row that still does not fit is rejected.
+   * A row that does not fit is rejected. A store does not call it: it converts the rows of `coder` along its history.
    */
   resolver(writer: Shape, reader: Shape, namespace: string): RowReader;
 }

@@ -152,11 +152,3 @@ function matchesFields({ fields }: RecordShape, value: Readonly<Record<string, u
     )
   );
 }
-
-/** A value of a union with the branch in which it was written, for conversion to another shape. */
-export class UnionValue {
-  constructor(
-    readonly index: number,
-    readonly value: unknown,
-  ) {}
-}

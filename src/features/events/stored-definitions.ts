@@ -35,9 +35,9 @@ const storedTables = new WeakSet<Table>();
  * Creates the definitions of tables and events from the schema in a log's files, to read the log without the program
  * that wrote it. They have no indexes and no projections, so a log cannot be opened for writing with them.
  *
- * @param schemas the text that `describeSchema` returns, or the `files` that `inspect` of a log gives. Of several, oldest
- *   first, the definitions fit the data of all. Files know what was renamed and dropped; texts alone do not. Rows and
- *   events from before a migration step are shown as they were written: only their program has the steps.
+ * @param schemas the text that `describeSchema` returns, or the `files` that `inspect` of a log gives. Of several,
+ *   oldest first, the definitions fit the data of all. Files know what was renamed and dropped; texts alone do not.
+ *   Rows and events from before a migration step are shown as they were written: only their program has the steps.
  * @throws `Damaged` if a text is not a schema; `SchemaIncompatible` if the primary key of a table has changed
  *
  * @example

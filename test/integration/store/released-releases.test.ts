@@ -5,11 +5,12 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { avro } from '../../../src/avro.js';
-import { json, openStore, table } from '../../../src/index.js';
+import { json, table } from '../../../src/index.js';
 import { fileLog } from '../../../src/log-file.js';
 import { first, second } from '../../golden/release-history.js';
-import { dataIn, releaseFolder, rowsOf } from '../../support/releases.js';
+import { dataIn, openRelease, releaseFolder, rowsOf } from '../../support/releases.js';
 import { root } from '../../support/repository.js';
+import type { Row } from '../../model/harness/store-types.js';
 
 const folders = ['releases-50a5953', 'releases-6', 'releases-7'];
 const cases = folders.flatMap((folder) =>
@@ -28,14 +29,14 @@ describe.each(cases)(
 
     it('has all rows and events, and lets its first release go on', async () => {
       const log = copiedLog();
-      const store = await openStore({ ...second, log });
+      const store = await openRelease(second, log);
       expect(rowsOf('tasks')(store)).toEqual([
         { id: 'a', phone: 'tel of a', level: 1 },
         { id: 'b', phone: 'phone of b', level: 2, note: 'kept' },
       ]);
       expect(dataIn('s')(store)).toEqual([{ sum: 1 }]);
       await store.close();
-      await using older = await openStore({ ...first, log });
+      await using older = await openRelease(first, log);
       expect(rowsOf('jobs')(older)).toEqual([
         { id: 'a', tel: 'tel of a' },
         { id: 'b', tel: 'phone of b' },
@@ -45,8 +46,8 @@ describe.each(cases)(
     it('gives a migration step the fields that it reads, under either name', async () => {
       const Task = t.strict({ id: t.string, both: t.string });
       const tasks = table(Task, { primaryKey: 'id', aliases: ['jobs'] });
-      const migrate = { tasks: { 2: ({ id, tel, phone }: any) => ({ id, both: tel ?? phone ?? '' }) } };
-      await using store = await openStore({ tables: { tasks }, migrate, log: copiedLog() });
+      const migrate = { tasks: { 2: ({ id, tel, phone }: Row) => ({ id, both: tel ?? phone ?? '' }) } };
+      await using store = await openRelease({ tables: { tasks }, migrate }, copiedLog());
       expect(rowsOf('tasks')(store).map(({ both }) => both)).toEqual(['tel of a', 'phone of b']);
     });
   },

@@ -44,7 +44,7 @@ describe('rows encoded as Avro', () => {
 
   it('have the bytes that avsc makes', () => {
     const check = (shape: Shape, row: unknown) => {
-      const { type } = avscTypeOf(shape, 'tests', false);
+      const { type } = avscTypeOf(shape, 'tests');
       expect(encodeRow(avro, shape, row)).toEqual(new Uint8Array(type.toBuffer(row)));
     };
     const property = fc.property(shapedRows, ({ shape, rows }) => rows.forEach((row) => check(shape, row)));

@@ -3,9 +3,10 @@ import * as z from 'zod';
 
 import { event } from '../../../../src/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
+import type { Row } from '../../../model/harness/store-types.js';
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
-const toCents = { users: { 2: ({ euros, ...rest }: any) => ({ ...rest, cents: 100 * euros }) } };
+const toCents = { users: { 2: ({ euros, ...rest }: Row) => ({ ...rest, cents: 100 * Number(euros) }) } };
 
 describe.each([
   ['without snapshots', false],
@@ -24,7 +25,7 @@ describe.each([
     const { run } = releaseFolder(snapshots);
     await run(users({ tel: text, note: text }), put('users', { id: 'a', tel: '1', note: 'n' }));
     await run(users({ phone: text }, { fields: { phone: { aliases: ['tel'] } } }));
-    const migrate = { users: { 2: ({ id, tel, note }: any) => ({ id, both: tel + note }) } };
+    const migrate = { users: { 2: ({ id, tel, note }: Row) => ({ id, both: [tel, note].join('') }) } };
     expect(await run({ ...users({ both: text }), migrate }, rowsOf('users'))).toEqual([{ id: 'a', both: '1n' }]);
     const again = { ...users({ both: text, note: text }), migrate };
     expect(await run(again, rowsOf('users'))).toEqual([{ id: 'a', both: '1n', note: 'n' }]);
@@ -36,7 +37,7 @@ describe.each([
     await run({ ...users({ tel: text, cents: z.int() }), migrate: toCents, drop: ['users.euros'] });
     const fields = { sum: { aliases: ['cents'] }, level: { default: 1 } };
     const later = { ...users({ sum: z.int(), level: z.int() }, { fields }), migrate: toCents, drop: ['users.tel'] };
-    const seen = await run(later, (store) => [rowsOf('users')(store), store.batch(1).changes[0].after]);
+    const seen = await run(later, (store) => [rowsOf('users')(store), store.batch(1).changes[0]!.after]);
     expect(seen).toEqual([[{ id: 'a', sum: 200, level: 1 }], { id: 'a', sum: 200, level: 1 }]);
   });
 
@@ -45,7 +46,7 @@ describe.each([
     async (streamsAsState) => {
       const { run } = releaseFolder(snapshots);
       await run({ streamsAsState, events: { Paid: z.object({}) }, clock: () => 1234 }, (store) =>
-        store.transact((tx: any) => tx.emit('Paid', {}, { stream: 's' }), { meta: { actor: 'ada' } }),
+        store.transact((tx) => tx.emit('Paid', {}, { stream: 's' }), { meta: { actor: 'ada' } }),
       );
       const Paid = event(z.object({ at: z.number(), by: z.string() }), {
         migrate: { 2: (_data, { at, meta }) => ({ at, by: meta['actor'] }) },

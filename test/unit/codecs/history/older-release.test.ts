@@ -1,19 +1,31 @@
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
-import { createStore, decideOn, decider, openStore, readSnapshot } from '../../../../src/index.js';
+import { createStore, decideOn, decider, readSnapshot, type FactOf } from '../../../../src/index.js';
 import { sharedLog } from '../../../../src/log-shared.js';
 import { BlockMedium } from '../../../support/memory-block-store.js';
-import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text, type Release } from '../../../support/releases.js';
+import {
+  dataIn,
+  emit,
+  openRelease,
+  put,
+  releaseFolder,
+  rowsOf,
+  rowsWith,
+  text,
+  type Release,
+} from '../../../support/releases.js';
+import type { Store } from '../../../model/harness/store-types.js';
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const Sum = z.object({ n: z.int() });
 const account = decider({
   initialState: () => 0,
-  evolve: (sum: number, { data }: any) => sum + data.n,
-  decide: (n: number, sum: number) => (sum < n ? [] : { type: 'Booked', data: { n: -n } }),
+  evolve: (sum: number, { data }: FactOf<{ Booked: typeof Sum }>) => sum + data.n,
+  decide: (n: number, sum: number) => (sum < n ? [] : { type: 'Booked' as const, data: { n: -n } }),
 });
-const withdraw = (stream: string) => (store: any) => store.transact((tx: any) => decideOn(tx, stream, account, 1));
+const withdraw = (stream: string) => (store: Store) =>
+  store.transact((tx) => decideOn(tx as never, stream, account, 1));
 
 describe.each([
   ['without snapshots', false],
@@ -27,8 +39,8 @@ describe.each([
       const { run } = releaseFolder(snapshots);
       await run(older, put('users', { id: 'a', items: [] }));
       await run(newer, put('users', { id: 'a', items: [item('tea', 1, 'T'), item('jam', 1, 'J')] }));
-      await run(older, (store) => store.transact((tx: any) => tx.users.update('a', { items })));
-      return (await run(newer, rowsOf('users')))[0].items;
+      await run(older, (store) => store.transact((tx) => tx['users']!.update('a', { items })));
+      return (await run(newer, rowsOf('users')))[0]!['items'];
     };
 
     it('keeps the unknown fields of items that it moves or edits', async () => {
@@ -91,7 +103,7 @@ describe.each([
       await run(older, put('other', { id: 'a' }));
       await run(newer, ...write);
       await expect(run(older, withdraw('s'))).rejects.toMatchObject({ reason: 'ReleaseTooOld', event: 'Moved' });
-      expect((await run(older, withdraw('other'))).events).toHaveLength(1);
+      expect(await run(older, withdraw('other'))).toMatchObject({ events: [{ position: 2 }] });
     });
 
     it.each([
@@ -111,7 +123,7 @@ describe('two releases on a shared log', () => {
   const joiner = () => {
     const medium = new BlockMedium();
     const log = () => sharedLog(() => Promise.resolve(medium.open()), { name: 'n', writers: 'many' });
-    return (release: Release): Promise<any> => openStore({ tables: { other: rowsWith() }, ...release, log: log() });
+    return (release: Release) => openRelease(release, log());
   };
 
   it('count the events of each other', async () => {
@@ -121,10 +133,10 @@ describe('two releases on a shared log', () => {
     await emit('Booked', { n: 1 })(newer);
     await emit('Moved', { n: -1 })(newer);
     await older.sync();
-    const expecting = older.transact((tx: any) => tx.emit('Booked', { n: 1 }), { expect: { stream: 's', is: 1 } });
+    const expecting = older.transact((tx) => tx.emit('Booked', { n: 1 }, {}), { expect: { stream: 's', is: 1 } });
     await expect(expecting).rejects.toMatchObject({ code: 'Conflict' });
     await expect(withdraw('s')(older)).rejects.toMatchObject({ reason: 'ReleaseTooOld' });
-    expect((await emit('Booked', { n: 2 })(older)).events[0].position).toBe(3);
+    expect(await emit('Booked', { n: 2 })(older)).toMatchObject({ events: [{ position: 3 }] });
   });
 
   it('write the same rows under their own names, also if they open an empty log at once', async () => {
@@ -135,8 +147,8 @@ describe('two releases on a shared log', () => {
     await using newer = stores[1];
     await Promise.all([put('users', { id: 'a', tel: '1' })(older), put('users', { id: 'b', phone: '2' })(newer)]);
     await Promise.all([older.sync(), newer.sync()]);
-    expect(rowsOf('users')(older).map((row) => row.tel)).toEqual(['1', '2']);
-    expect(rowsOf('users')(newer).map((row) => row.phone)).toEqual(['1', '2']);
+    expect(rowsOf('users')(older).map((row) => row['tel'])).toEqual(['1', '2']);
+    expect(rowsOf('users')(newer).map((row) => row['phone'])).toEqual(['1', '2']);
   });
 
   it('stop the older one when the newer one drops what it defines', async () => {
@@ -153,20 +165,22 @@ describe('two releases on a shared log', () => {
 });
 
 describe('a snapshot', () => {
-  const bytesOf = (store: any) => store.snapshot().toBytes();
+  const bytesOf = (store: Store) => store.snapshot().toBytes();
 
   it('carries the history from one store in memory to the next', async () => {
-    const newer: any = createStore(users({ name: z.string() }, { fields: { name: { aliases: ['title'] } } }));
+    const newer = createStore(
+      users({ name: z.string() }, { fields: { name: { aliases: ['title'] } } }),
+    ) as unknown as Store;
     put('users', { id: 'a', name: 'x' })(newer);
     const older = createStore({ ...users({ title: z.string() }), snapshot: await readSnapshot(await bytesOf(newer)) });
-    expect(rowsOf('users')(older)).toEqual([{ id: 'a', title: 'x' }]);
+    expect(rowsOf('users')(older as unknown as Store)).toEqual([{ id: 'a', title: 'x' }]);
   });
 
-  it('is restored along the later releases of its log, or brings back a drop if it is of the same release', async () => {
+  it('is restored along later releases, or brings back a drop if it is of the same release', async () => {
     const { run } = releaseFolder();
     const first = users({ tel: text, note: text });
-    const backup = await run(first, put('users', { id: 'a', tel: '1', note: 'n' }), bytesOf);
-    const restore = (store: any) => store.restore(backup);
+    const backup = await run<Uint8Array>(first, put('users', { id: 'a', tel: '1', note: 'n' }), bytesOf);
+    const restore = (store: Store) => store.restore(backup);
     await run({ ...users({ phone: text }, { fields: { phone: { aliases: ['tel'] } } }), drop: ['users.note'] });
     const third = users({ phone: text, note: z.int().optional() });
     await run(third, restore);

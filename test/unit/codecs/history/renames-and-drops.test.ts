@@ -3,6 +3,7 @@ import * as z from 'zod';
 
 import { event, projection, upgrade } from '../../../../src/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
+import type { Row, Store, Tx } from '../../../model/harness/store-types.js';
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const aliases = (...names: string[]) => ({ aliases: names });
@@ -18,8 +19,8 @@ describe.each([
       await run(first, put('users', { id: 'a', tel: '1' }));
       await run(second, put('users', { id: 'b', phone: '2' }));
       const seen = await run(first, put('users', { id: 'c', tel: '3' }), rowsOf('users'));
-      expect(seen.map((row: any) => row.tel)).toEqual(['1', '2', '3']);
-      expect((await run(second, rowsOf('users'))).map((row: any) => row.phone)).toEqual(['1', '2', '3']);
+      expect(seen.map((row) => row['tel'])).toEqual(['1', '2', '3']);
+      expect((await run(second, rowsOf('users'))).map((row) => row['phone'])).toEqual(['1', '2', '3']);
     });
 
     it('of a table and its key is known to releases without the alias, also if it wrote nothing', async () => {
@@ -31,7 +32,9 @@ describe.each([
       await run(jobs, put('jobs', { id: 'a', n: 1 }));
       await run(tasks({ aliases: ['jobs'], fields: { no: aliases('n') } }));
       await run(jobs, put('jobs', { id: 'b', n: 2 }));
-      expect(await run(tasks(), (store) => [store.now().tasks.size, store.history('tasks', 1).length])).toEqual([2, 1]);
+      expect(
+        await run(tasks(), (store) => [rowsOf('tasks')(store).length, store.history('tasks', 1 as never).length]),
+      ).toEqual([2, 1]);
     });
 
     it('within objects, lists and recursive types applies at its own place only', async () => {
@@ -135,14 +138,14 @@ describe.each([
       await run(users({ tel: text }), put('users', { id: 'a', tel: '1' }, { id: 'b', tel: '2' }));
       await run(users({ phone: text }), put('users', { id: 'b', phone: '3' }));
       const rows = await run(users({ phone: text }, { fields: { phone: aliases('tel') } }), rowsOf('users'));
-      expect(rows.map((row: any) => row.phone)).toEqual(['1', '3']);
+      expect(rows.map((row) => row['phone'])).toEqual(['1', '3']);
     });
   });
 
   describe('a default', () => {
     const withLevel = (level: z.ZodType, value?: number, more = {}) =>
       users({ level, ...more }, value === undefined ? {} : { fields: { level: { default: value } } });
-    const levels = (store: any) => rowsOf('users')(store).map((row) => row.level);
+    const levels = (store: Store) => rowsOf('users')(store).map((row) => row['level']);
 
     it('stays the first one, whether later releases change it or leave it out', async () => {
       const { run } = releaseFolder(snapshots);
@@ -164,7 +167,7 @@ describe.each([
 
     it('that is added to an optional field fills the rows that lack it, whoever has kept them', async () => {
       const { run } = releaseFolder(snapshots);
-      const withOther = ({ tables }: any) => ({ tables: { ...tables, other: rowsWith() } });
+      const withOther = ({ tables }: { tables: object }) => ({ tables: { ...tables, other: rowsWith() } });
       await run(withOther(users({})), put('users', { id: 'a' }));
       await run(withOther(withLevel(z.int().optional())), put('users', { id: 'b' }));
       await run(withOther(withLevel(z.int().optional(), 1)), put('users', { id: 'c' }));
@@ -211,7 +214,7 @@ describe.each([
       await run(second);
       await run(first, put('users', { id: 'b', home: { zip: '2' } }));
       await run(second, put('users', { id: 'c', home: {} }));
-      expect((await run(first, rowsOf('users'))).map((row: any) => row.home.zip)).toEqual([undefined, '2', undefined]);
+      expect((await run(first, rowsOf('users'))).map((row) => row['home'])).toEqual([{}, { zip: '2' }, {}]);
     });
 
     it('of the first release ends nothing that a later one adds', async () => {
@@ -239,12 +242,12 @@ describe.each([
       const tables = { users: rowsWith(), phones: rowsWith() };
       const moving = (failsAt: number) => {
         let calls = 0;
-        const move = (_old: unknown, tx: any, rows: readonly any[]) => {
+        const move = (_old: unknown, tx: Tx, rows: readonly Row[]) => {
           if (++calls === failsAt) throw new Error('interrupted');
-          for (const { tel } of rows) tx.phones.put({ id: tel });
+          for (const { tel } of rows) tx['phones']!.put({ id: tel });
         };
         const portions = { of: 'users', rows: 1 } as const;
-        const upgrades = [upgrade({ name: 'phones', from: first.tables, to: tables, portions, run: move })];
+        const upgrades = [upgrade({ name: 'phones', from: first.tables, to: tables, portions, run: move as never })];
         return { tables, upgrades, drop: ['users.tel'] };
       };
       // The first two calls are the rehearsal.
@@ -271,7 +274,7 @@ describe('the format', () => {
 
   it('is 6 after a rename, whose record takes no offset and leaves the state hash as it is', async () => {
     const { run, formats } = releaseFolder(true);
-    const state = (store: any) => [store.head, store.stateHash()];
+    const state = (store: Store) => [store.head, store.stateHash()];
     const before = await run({ ...users({ tel: text }), stateHash: true }, put('users', { id: 'a' }), state);
     const renamed = users({ phone: text }, { fields: { phone: aliases('tel') } });
     expect(await run({ ...renamed, stateHash: true }, state)).toEqual(before);

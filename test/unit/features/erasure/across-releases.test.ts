@@ -3,10 +3,11 @@ import * as z from 'zod';
 
 import { event } from '../../../../src/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
+import type { Row, Store } from '../../../model/harness/store-types.js';
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
-const erase = (options?: object) => (store: any) => store.erase({ table: 'users', key: 'u1' }, options);
-const save = (store: any) => store.saveSnapshot();
+const erase = (options?: object) => (store: Store) => store.erase({ table: 'users', key: 'u1' }, options);
+const save = (store: Store) => store.saveSnapshot();
 
 describe.each([
   ['without snapshots', false],
@@ -26,11 +27,11 @@ describe.each([
     const last = users({ n: z.int(), born: z.date().optional(), phone: text });
     await run(last, erase({ fields: { phone: 'none', born: undefined } }));
     expect(bytes()).not.toContain('SECRET');
-    const versions = await run(last, (store) => store.history('users', 'u1').map((one: any) => one.after));
+    const versions = await run(last, (store) => store.history('users', 'u1').map((one) => one.after));
     expect(versions.slice(0, 2)).toEqual([1, 2].map((n) => ({ id: 'u1', n, phone: 'none' })));
   });
 
-  it('takes the fields within an erased one that this release does not know, and copies in removed fields', async () => {
+  it('takes unknown fields within an erased one, and copies in removed fields', async () => {
     const { run, bytes } = releaseFolder(snapshots);
     const newer = users({ home: z.object({ city: text, street: text }), label: text });
     await run(
@@ -45,7 +46,7 @@ describe.each([
   it.each([
     ['removed', {}],
     ['dropped', { drop: ['users.street', 'users.city'] }],
-    ['migrated away', { migrate: { users: { 2: ({ id }: any) => ({ id }) } } }],
+    ['migrated away', { migrate: { users: { 2: ({ id }: Row) => ({ id }) } } }],
   ])('of a row searches for the texts of a field that was %s, unless another row shares them', async (_how, more) => {
     const { run } = releaseFolder(snapshots);
     const events = { Shipped: z.object({ note: z.string() }) };
@@ -82,7 +83,7 @@ describe.each([
       events: { Other: z.object({}), ...events },
     });
 
-    it('is refused if a migration step would fail on what it writes, also by a release that lacks the step', async () => {
+    it('is refused if a step would fail on what it writes, or if its release lacks the step', async () => {
       const { run, bytes } = releaseFolder(snapshots);
       const url = 'https://example.org/ada';
       await run(
@@ -91,7 +92,7 @@ describe.each([
         emit('Linked', { url }),
       );
       const Linked = event(z.object({ host: z.string() }), {
-        migrate: { 2: (data: any) => ({ host: new URL(data.url).host }) },
+        migrate: { 2: (data: { url: string }) => ({ host: new URL(data.url).host }) },
       });
       await expect(run(withTypes({ Linked }), erase())).rejects.toThrow(/a migration step fails.*Nothing was erased/);
       await expect(run(withTypes({}), erase())).rejects.toMatchObject({ reason: 'ReleaseTooOld', event: 'Linked' });
@@ -108,7 +109,7 @@ describe.each([
         greet,
       );
       const Greeted = event(z.object({ name: text }), {
-        migrate: { 2: ({ first, last }: any) => ({ name: `${first} ${last}` }) },
+        migrate: { 2: ({ first, last }: Record<string, string>) => ({ name: `${first} ${last}` }) },
       });
       await expect(run(withTypes({ Greeted }), erase())).rejects.toThrow('composes an erased text');
       await run(withTypes({ Greeted }), erase({ texts: ['Ada', 'Lovelace'] }));

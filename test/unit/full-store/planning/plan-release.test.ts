@@ -3,10 +3,10 @@ import { readdirSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
-import { effects, event, openStore, planRelease, upgrade, valueProjection } from '../../../../src/index.js';
+import { effects, event, planRelease, upgrade, valueProjection } from '../../../../src/index.js';
 import { sharedLog } from '../../../../src/log-shared.js';
 import { BlockMedium } from '../../../support/memory-block-store.js';
-import { emit, put, releaseFolder, rowsWith, text, type Release } from '../../../support/releases.js';
+import { emit, openRelease, put, releaseFolder, rowsWith, text, type Release } from '../../../support/releases.js';
 
 const Paid = z.object({ sum: z.int() });
 const fields = { tel: text, name: z.string(), state: z.enum(['a', 'b']), home: z.object({ zip: text }) };
@@ -102,7 +102,7 @@ it('finds a step that fails only on a row that no longer exists', async () => {
   await run(
     first,
     put('notes', { id: 'gone' }),
-    (store) => store.transact((tx: any) => tx.notes.delete('gone')),
+    (store) => store.transact((tx) => tx['notes']!.delete('gone')),
     emit('Paid', { sum: 1 }),
   );
   const { problems } = await planRelease({ ...first, migrate: { notes: { 2: fail } }, log });
@@ -113,7 +113,7 @@ it('reads a shared log while its program runs, and neither appends nor runs effe
   const medium = new BlockMedium();
   const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'n' });
   const mails = (handler: () => unknown) => [effects({ name: 'mails', events: first.events, on: { Paid: handler } })];
-  await using store = await openStore({ ...first, log, effects: mails(() => Promise.reject(new Error('down'))) });
+  await using store = await openRelease({ ...first, effects: mails(() => Promise.reject(new Error('down'))) }, log);
   await emit('Paid', { sum: 1 })(store);
   const [handler, last] = [vi.fn(), medium.last];
   const plan = await planRelease({ ...first, ...withUsers(withoutTel), effects: mails(handler), log });
