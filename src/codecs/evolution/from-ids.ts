@@ -79,6 +79,9 @@ class Converters {
 
   /** Compiles it when it is first called, since a type can be recursive. */
   of(shape: Shape, position: Position): Convert {
+    const { kind } = shape;
+    if (kind === 'string' || kind === 'boolean' || kind === 'number')
+      return (value, run) => (typeof value === kind ? value : widened(shape, value, run));
     let convert: Convert | undefined;
     return (value, run) => (convert ??= this.#compile(shape, position))(value, run);
   }
@@ -240,6 +243,7 @@ function mapOf(convert: Convert): Convert {
     if (!isPlainObject(value)) return misfit(value, run);
     const map: Record<string, unknown> = {};
     for (const [name, item] of Object.entries(value)) {
+      if (item === undefined) continue;
       const converted = convertAt(name, item, convert, run);
       if (converted === MISFIT) return MISFIT;
       setOwn(map, name, converted);

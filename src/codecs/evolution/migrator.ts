@@ -4,13 +4,14 @@ import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
 import { PlacedDefinition } from '../history/placed-definition.js';
 import { findIdentity, nameOfId, type RecordedVersion, type RootIdentity } from '../history/schema-history.js';
-import { cloneData, copyPlain, getOwn, isPlainObject } from '../values/plain-data.js';
+import { cloneData, getOwn, isPlainObject } from '../values/plain-data.js';
 import { TraversalLimits } from '../values/traversal-limits.js';
 import type { CurrentRowSchema } from './current-schema.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
 import type { EventOrigin, MigrationStep } from './migration-steps.js';
 import { toIds } from './to-ids.js';
 import { isOmitted, moveValues, objectAt, type UnknownValue } from './unknown-values.js';
+import { isUnchanged } from './is-unchanged.js';
 
 type Migrate = (row: Row, unknown: readonly UnknownValue[], origin?: EventOrigin) => ConvertedRow;
 
@@ -77,7 +78,9 @@ function inputOf(
   // A release can move a field by a step and drop it. Later drops must not change what the step has computed.
   const later = identity?.versions.filter((one) => one.version > version).map(({ since }) => since) ?? [];
   const [first, second] = [toIds(source), fromIds(last, { dropsBefore: Math.min(...later), isLenient: true })];
+  const isAsShown = isUnchanged(source, last) && !last.hasFieldHistory;
   return ({ row, unknown }) => {
+    if (isAsShown && unknown.length === 0) return { row: cloneData(row), unknown };
     const input = second(first(row, unknown));
     addOtherNames(input, last);
     return input;
@@ -103,25 +106,20 @@ function addOtherNames({ row, unknown }: ConvertedRow, definition: PlacedDefinit
 /** Returns a function that converts the result of the last step, and checks it. */
 function finisher(result: PlacedDefinition, reader: PlacedDefinition, { name, normalize }: CurrentRowSchema) {
   const first = toIds(result);
+  const isAsDefined = result.release === reader.release && isUnchanged(result, reader) && !reader.hasFieldHistory;
   const [strict, keeping] = [fromIds(reader, { refusesForeignFields: true }), fromIds(reader)];
   return ({ row, unknown }: ConvertedRow): ConvertedRow => {
     try {
-      const plain = copyPlain(withoutUndefined(row), 'SchemaIncompatible') as Row;
-      const checked = strict(first(plain, []));
-      const converted = unknown.length === 0 ? checked : keeping(first(plain, unknown));
+      // Without the other names that the argument of the step had, which it may have returned.
+      const own = isPlainObject(row) ? { ...row } : row;
+      const checked = isAsDefined ? { row: own, unknown: [] } : strict(first(own, []));
+      const converted = unknown.length === 0 ? checked : keeping(first(own, unknown));
       const normal = normalize(converted.row, new TraversalLimits('SchemaIncompatible')) as Row;
       return { row: normal, unknown: converted.unknown };
     } catch (error) {
       throw incompatible(`\`migrate\` returned an invalid row of ${name}, ${show(row)}`, error);
     }
   };
-}
-
-function withoutUndefined(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(withoutUndefined);
-  if (!isPlainObject(value)) return value;
-  const entries = Object.entries(value).filter(([, item]) => item !== undefined);
-  return Object.fromEntries(entries.map(([name, item]) => [name, withoutUndefined(item)]));
 }
 
 function guarded(step: MigrationStep, what: string): (row: Row, origin: EventOrigin | undefined) => Row {

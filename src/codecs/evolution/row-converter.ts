@@ -2,7 +2,6 @@ import { MemoirError } from '../../platform/errors.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
 import type { PlacedDefinition } from '../history/placed-definition.js';
-import { isSameShape } from './schema-resolution.js';
 import type { CurrentRowSchema } from './current-schema.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
 import { migrator } from './migrator.js';
@@ -26,17 +25,6 @@ export function rowConverter(mapping: SchemaMapping, writer: PlacedDefinition, n
       throw error instanceof ValueError ? misfitError(error, now, writer.release >= reader.release) : error;
     }
   };
-}
-
-/** True if rows of one definition are rows of the other as they are. */
-export function isUnchanged(writer: PlacedDefinition, reader: PlacedDefinition): boolean {
-  return (
-    writer.version === reader.version &&
-    writer.identity === reader.identity &&
-    isSameShape(writer.row, reader.row) &&
-    JSON.stringify(writer.ids) === JSON.stringify(reader.ids) &&
-    writer.optionalWithDefault.every((position) => writer.omitsOnPurpose(position))
-  );
 }
 
 function misfitError({ path, message }: ValueError, now: CurrentRowSchema, isOlder: boolean): MemoirError {

@@ -7,7 +7,8 @@ import { DELIVERIES_TABLE, eventRowConverter, EVENTS_TABLE, hasSameEvents } from
 import type { ConvertedRow } from './from-ids.js';
 import { checkReadable, isOutdated } from './incompatibilities.js';
 import type { EventOrigin } from './migration-steps.js';
-import { isUnchanged, rowConverter } from './row-converter.js';
+import { isUnchanged } from './is-unchanged.js';
+import { rowConverter } from './row-converter.js';
 import { SchemaMapping } from './schema-mapping.js';
 import { storedRowCoder } from './unknown-fields.js';
 import { unknownTable, type UnknownTable } from './unknown-table.js';

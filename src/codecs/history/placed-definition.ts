@@ -89,6 +89,12 @@ export class PlacedDefinition implements Placement {
     return isOptional && (this.defaultAt(position)?.since ?? Infinity) <= this.usedBy;
   }
 
+  /** True if one of its fields has had another name, or has a default. */
+  get hasFieldHistory(): boolean {
+    const fields = allPositions(this.root).slice(1);
+    return fields.some((position) => this.idsAt(position).length > 1 || this.defaultAt(position) !== undefined);
+  }
+
   /** Its optional fields that have a default. */
   get optionalWithDefault(): readonly Position[] {
     const isOptional = ({ definitions }: Position): boolean => definitions.some(({ optional }) => optional);
