@@ -1,7 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { Row } from '../definitions/index-definition.js';
 import { PlacedDefinition } from '../history/placed-definition.js';
-import { findIdentity } from '../history/schema-history.js';
+import { findIdentity, nameOfId, numberedId } from '../history/schema-history.js';
 import type { CurrentRowSchema } from './current-schema.js';
 import type { ConvertedRow } from './from-ids.js';
 import type { EventOrigin } from './migration-steps.js';
@@ -60,7 +60,7 @@ export function eventRowConverter(mapping: SchemaMapping, table: string): (store
 
 /** The id of the type of a row whose writer did not define it. */
 export function idOfKeptType(type: string): string {
-  return type.replace(/#1$/, '');
+  return type === numberedId(nameOfId(type), 1) ? nameOfId(type) : type;
 }
 
 /** What the data in a row are, and the id of their type. */

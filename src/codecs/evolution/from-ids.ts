@@ -159,7 +159,7 @@ class Converters {
     const { dropsBefore = Infinity, refusesForeignFields = false } = this.#options;
     if (value === undefined) return true;
     const identity = findIdentity(siblings, id);
-    if (refusesForeignFields && (identity?.version ?? 0) < this.#reader.version) {
+    if (refusesForeignFields && this.#isForeign(identity)) {
       run.misfit = { path: [...run.path, id], describe: () => 'is not a field of the definition' };
       return false;
     }
@@ -167,26 +167,41 @@ class Converters {
     return true;
   }
 
+  /** False also for a field that a hotfix of an older version has added, which the step could not know. */
+  #isForeign(field: Identity | undefined): boolean {
+    const { version, identity } = this.#reader;
+    const since = identity?.versions.find((one) => one.version === version)?.since ?? Infinity;
+    return field === undefined || (field.version < version && (field.last ?? -1) < since);
+  }
+
   /** Prefers a branch that has the value as it is, and then the one that lacks the fewest of its fields. */
   #union({ branches }: UnionShape, position: Position): Convert {
     const converts = branches.map((branch) => this.of(branch, position));
     const kinds = branches.map((branch) => dereference(branch, position.names).kind);
     const scalars = branches.filter((_, i) => !['record', 'map', 'list', 'tuple'].includes(kinds[i]!));
+    const hasChoice = branches.length - scalars.length > 1;
+    const fits = branches.map((branch) => (value: unknown) => matchesShape(branch, value, position.names));
     return (value, run) => {
       if (scalars.some((branch) => matchesShape(branch, value, position.names))) return value;
-      let best: { readonly value: unknown; readonly unknown: readonly UnknownValue[] } | undefined;
+      let best: { readonly value: unknown; readonly unknown: readonly UnknownValue[]; readonly i: number } | undefined;
       let deepest: Run['misfit'];
-      for (const convert of converts) {
+      for (const [i, convert] of converts.entries()) {
         const attempt: Run = { path: run.path, unknown: [], isLenient: false, misfit: undefined };
         const result = convert(value, attempt);
         if (result !== MISFIT && attempt.unknown.length < (best?.unknown.length ?? Infinity))
-          best = { value: result, unknown: attempt.unknown };
+          best = { value: result, unknown: attempt.unknown, i };
         if (best?.unknown.length === 0) break;
         if ((attempt.misfit?.path.length ?? -1) > (deepest?.path.length ?? -1)) deepest = attempt.misfit;
       }
-      if (best === undefined) run.misfit = deepest;
-      for (const one of best?.unknown ?? []) run.unknown.push(one);
-      return best === undefined ? MISFIT : best.value;
+      if (best === undefined) {
+        run.misfit = deepest;
+        return MISFIT;
+      }
+      for (const one of best.unknown) {
+        const branch = { up: one.path.length - run.path.length, fits: fits[best.i]! };
+        run.unknown.push(hasChoice ? { ...one, branches: [...(one.branches ?? []), branch] } : one);
+      }
+      return best.value;
     };
   }
 }

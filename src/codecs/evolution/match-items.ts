@@ -8,24 +8,26 @@ export const AMBIGUOUS = -2;
 
 /**
  * For each item of a list, its index in a changed list. An item is recognised if it is unchanged, or else by its field
- * `id` or its first field, if no other item that is left has the same value there.
+ * `id` or its first field, if no other item that is left has the same value there. If only some of several equal items
+ * are gone, it is not known which.
  */
 export function matchItems(before: readonly unknown[], after: readonly unknown[]): readonly number[] {
   const matches: number[] = before.map(() => REMOVED);
   const old = new Set(before.keys());
   const added = new Set(after.keys());
-  const pair = (keyOf: (item: unknown) => string, mustBeUnique: boolean): void => {
-    const targets = groupBy(added, (i) => keyOf(after[i]));
-    for (const [key, sources] of groupBy(old, (i) => keyOf(before[i]))) {
+  const pair = (keyOf: (item: unknown, index: number) => string, mustBeUnique: boolean): void => {
+    const targets = groupBy(added, (i) => keyOf(after[i], i));
+    for (const [key, sources] of groupBy(old, (i) => keyOf(before[i], i))) {
       const found = targets.get(key) ?? [];
-      if (mustBeUnique && (sources.length > 1 || found.length > 1)) continue;
-      for (const [i, source] of sources.slice(0, found.length).entries()) {
-        matches[source] = found[i]!;
+      if (found.length === 0 || (mustBeUnique && (sources.length > 1 || found.length > 1))) continue;
+      for (const [i, source] of sources.entries()) {
+        matches[source] = sources.length > found.length ? AMBIGUOUS : found[i]!;
         old.delete(source);
         added.delete(found[i]!);
       }
     }
   };
+  if (before.length === after.length) pair((item, index) => `${index} ${plainToJson(item)}`, true);
   pair(plainToJson, false);
   pair(identifyingText, true);
   const addedKeys = new Set(Array.from(added, (i) => identifyingText(after[i])));
@@ -34,6 +36,13 @@ export function matchItems(before: readonly unknown[], after: readonly unknown[]
     if (!isCertain) matches[i] = AMBIGUOUS;
   }
   return matches;
+}
+
+/** A migration step can change every field of every item. If the list is as long as before, they keep their places. */
+export function matchMigratedItems(before: readonly unknown[], after: readonly unknown[]): readonly number[] {
+  const matches = matchItems(before, after);
+  const taken = new Set(matches);
+  return before.length === after.length ? matches.map((match, i) => (match < 0 && !taken.has(i) ? i : match)) : matches;
 }
 
 function hasId(item: unknown): boolean {

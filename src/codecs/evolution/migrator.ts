@@ -42,7 +42,7 @@ export function migrator(
       // The step may change its argument.
       const before = given.unknown.length === 0 ? undefined : cloneData(given.row);
       row = run(given.row, origin);
-      unknown = moveValues(given.unknown, { before, after: row, mayLose: true });
+      unknown = moveValues(given.unknown, { before, after: row, mayLose: true, isStep: true });
     }
     return finish({ row, unknown });
   };
@@ -106,7 +106,8 @@ function addOtherNames({ row, unknown }: ConvertedRow, definition: PlacedDefinit
 /** Returns a function that converts the result of the last step, and checks it. */
 function finisher(result: PlacedDefinition, reader: PlacedDefinition, { name, normalize }: CurrentRowSchema) {
   const first = toIds(result);
-  const isAsDefined = result.release === reader.release && isUnchanged(result, reader) && !reader.hasFieldHistory;
+  const isOnlyDefinition = result.release === reader.identity?.definitions.at(-1)?.[1];
+  const isAsDefined = isOnlyDefinition && isUnchanged(result, reader) && !reader.hasFieldHistory;
   const [strict, keeping] = [fromIds(reader, { refusesForeignFields: true }), fromIds(reader)];
   return ({ row, unknown }: ConvertedRow): ConvertedRow => {
     try {

@@ -3,6 +3,8 @@ import { PlacedDefinition, rootIdentityOf, rootIdOf } from '../history/placed-de
 import {
   findIdentity,
   hasName,
+  nameOfId,
+  numberedId,
   type Kind,
   type RootIdentity,
   type SchemaHistory,
@@ -82,9 +84,8 @@ export class SchemaMapping {
   /** A name for something that is kept without a definition. It differs from all names that are defined. */
   spareName(kind: Kind, id: string): string {
     const own = findIdentity(this.history[kind], id);
-    return this.history[kind].some((other) => other !== own && hasName(other, id)) && !id.includes('#')
-      ? `${id}#1`
-      : id;
+    const isTaken = id === nameOfId(id) && this.history[kind].some((other) => other !== own && hasName(other, id));
+    return isTaken ? numberedId(id, 1) : id;
   }
 
   asWritten(stored: RowSchema | TableSchema): PlacedDefinition {

@@ -3,7 +3,7 @@ import type { Row } from '../definitions/index-definition.js';
 import { equalPlain } from '../values/equality.js';
 import { cloneData, getOwn, isPlainObject, setOwn } from '../values/plain-data.js';
 import { setUnknownFields, unknownFieldsOf, type UnknownFields } from '../values/unknown-fields.js';
-import { AMBIGUOUS, matchItems } from './match-items.js';
+import { AMBIGUOUS, matchItems, matchMigratedItems } from './match-items.js';
 
 type Path = readonly (string | number)[];
 
@@ -15,6 +15,8 @@ export interface UnknownValue {
   readonly value: unknown;
   /** If the value is `OMITTED` and the definition has the field: its name. The row may show a default there. */
   readonly shownAs?: string;
+  /** The branches of unions that it belongs to, each `up` steps before the end of the path. */
+  readonly branches?: readonly { readonly up: number; readonly fits: (value: unknown) => boolean }[];
 }
 
 const OMITTED_NAME = 'memoir.omitted';
@@ -81,6 +83,8 @@ export interface RowChange {
   readonly after: unknown;
   /** True to leave out values of list items that cannot be matched, instead of throwing. */
   readonly mayLose?: boolean;
+  /** True if a migration step has made the change: the same things then have other types. */
+  readonly isStep?: boolean;
 }
 
 /** The unknown values of a row, at their places in a changed one. @throws `SchemaIncompatible` */
@@ -89,16 +93,19 @@ export function moveValues(values: readonly UnknownValue[], change: RowChange): 
   return values.flatMap((one) => {
     let { before, after } = change;
     const path: (string | number)[] = [];
+    const parts = [after];
     for (const step of one.path) {
       if (Array.isArray(before) && Array.isArray(after) && !matches.has(before))
-        matches.set(before, matchItems(before, after));
+        matches.set(before, (change.isStep === true ? matchMigratedItems : matchItems)(before, after));
       const next = typeof step === 'number' ? (matches.get(before)?.[step] ?? -1) : step;
       if (next === AMBIGUOUS && change.mayLose !== true) throw ambiguousError(path, one.id);
       path.push(next);
       before = partOf(before, step);
       after = partOf(after, next);
+      parts.push(after);
     }
-    const { shownAs } = one;
+    const { shownAs, branches = [] } = one;
+    if (change.isStep !== true && !branches.every(({ up, fits }) => fits(parts.at(-1 - up)))) return [];
     const isOverwritten = shownAs !== undefined && !equalPlain(partOf(before, shownAs), partOf(after, shownAs));
     return isPlainObject(after) && !isOverwritten ? [{ ...one, path }] : [];
   });
@@ -108,7 +115,8 @@ function ambiguousError(path: Path, id: string): MemoirError {
   const list = path.join('.');
   const reason = `${list}: an item has the field ${id}, which another release defines and this one does not`;
   const message =
-    `${reason}, and it is not clear whether the item was changed or replaced. Leave the first field of an item as it ` +
-    'is, or remove and add items in separate statements. If no release needs the field any more, name it in `drop`';
+    `${reason}, and it is not clear which item is which after the change. Leave the first field of an item as it ` +
+    'is, remove and add items in separate statements, and remove equal items together. If no release needs the ' +
+    'field any more, name it in `drop`';
   return new MemoirError('SchemaIncompatible', message, { path: list, reasons: [reason] });
 }

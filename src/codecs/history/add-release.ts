@@ -138,10 +138,10 @@ class ReleaseRecorder {
     const recordedIds = (name: string): Ids | undefined => this.#recorded && idsOf(this.#recorded.ids, kind, name);
     const create = (name: string): RootIdentity => ({ name, ids: [], version: 0, definitions: [], versions: [] });
     const claims = claimNames(
-      { history, all: history[kind], create },
+      { history, prefix: '', all: history[kind], create },
       definitions.map(({ name, aliases = [] }) => ({ name, aliases, recordedId: idIn(recordedIds(name), '', name) })),
     );
-    refuseMerged(claims, '');
+    refuseMerged(claims, [...claims.keys()], '');
     return definitions.map((definition) => {
       const { name } = definition;
       return [`${kind}.${name}`, this.#definition(definition, claims.get(name)!, recordedIds(name))];
@@ -159,21 +159,22 @@ class ReleaseRecorder {
     const ids: Record<string, string> = root.id === name ? {} : { '': root.id };
     const [first, ...fields] = allPositions(Position.ofRow(row));
     const identities = new Map<Position, Identity>([[first!, root.identity]]);
-    this.#define(root.identity, name, version);
+    this.#define(root.identity, name, version, false);
     for (const owner of new Set(fields.map(({ parent }) => parent!))) {
       const all = (identities.get(owner)!.fields ??= []);
       const defined = Array.from(owner.fields.values(), ({ name: field, path }) => {
         return { name: field, aliases: notes.get(path)?.aliases ?? [], recordedId: idIn(recordedIds, path, field) };
       });
-      const claims = claimNames({ history, all, create: (field) => ({ name: field, ids: [], version: 0 }) }, defined);
-      refuseMerged(claims, `${name}${owner.path}.`);
+      const prefix = `${name}${owner.path}.`;
+      const claims = claimNames({ history, prefix, all, create: newField }, defined);
+      for (const names of owner.namesByObject) refuseMerged(claims, names, prefix);
       for (const [field, position] of owner.fields) {
         const { identity, id, copy } = claims.get(field)!;
         const isFirstInVersion = !all.some((one) => one.version >= version && hasName(one, field));
         if (id !== field) ids[position.path] = id;
         if (id !== field && isFirstInVersion) recorded.resultIds = { ...recorded.resultIds, [position.path]: id };
         addDefault(identity, { version, since, copy, value: defaultText(notes.get(position.path) ?? {}) });
-        this.#define(identity, field, version);
+        this.#define(identity, field, version, position.definitions[0]!.isUnknown === true);
         identities.set(position, identity);
       }
     }
@@ -199,11 +200,17 @@ class ReleaseRecorder {
     return versions.at(-1)!;
   }
 
-  #define(identity: Identity, name: string, version: number): void {
+  /** @param isKept true for a field that the writer of a file has stored without defining it */
+  #define(identity: Identity, name: string, version: number, isKept: boolean): void {
+    if (!isKept) identity.last = this.#release;
     identity.name = name;
     identity.version = Math.max(identity.version, version);
     this.defined.add(identity);
   }
+}
+
+function newField(name: string): Identity {
+  return { name, ids: [], version: 0 };
 }
 
 function idIn(ids: Ids | undefined, path: string, name: string): string | undefined {
@@ -221,9 +228,11 @@ function addDefault(
   (identity.defaults ??= []).push(added);
 }
 
-function refuseMerged(claims: ReadonlyMap<string, Claim<Identity>>, prefix: string): void {
+/** @param together names that have values side by side */
+function refuseMerged(claims: ReadonlyMap<string, Claim<Identity>>, together: readonly string[], prefix: string): void {
   const names = new Map<Identity, string>();
-  for (const [name, { identity }] of claims) {
+  for (const name of together) {
+    const { identity } = claims.get(name)!;
     const other = names.get(identity);
     names.set(identity, name);
     if (other === undefined) continue;

@@ -1,4 +1,12 @@
-import { findIdentity, hasName, type Identity, type RootIdentity, type SchemaHistory } from './schema-history.js';
+import { MemoirError } from '../../platform/errors.js';
+import {
+  findIdentity,
+  hasName,
+  numberedId,
+  type Identity,
+  type RootIdentity,
+  type SchemaHistory,
+} from './schema-history.js';
 
 /** A name that a release defines, among its siblings. */
 export interface Defined {
@@ -18,6 +26,8 @@ export interface Claim<I extends Identity> {
 
 export interface Siblings<I extends Identity> {
   readonly history: SchemaHistory;
+  /** What comes before their names in errors. */
+  readonly prefix: string;
   /** Changed in place. */
   readonly all: I[];
   readonly create: (name: string) => I;
@@ -26,6 +36,8 @@ export interface Siblings<I extends Identity> {
 /**
  * Finds or creates the identity of each defined name, and applies the aliases. Two names get the same identity only if
  * they were recorded with different ones, which a later release has merged.
+ *
+ * @throws `SchemaIncompatible` if a name is given up and taken over at once
  */
 export function claimNames<I extends Identity>(
   siblings: Siblings<I>,
@@ -55,6 +67,11 @@ export function claimNames<I extends Identity>(
     for (const alias of aliases.filter((one) => !hasName(own.identity, one))) {
       const other = free(alias);
       const taken = live().findLast((one) => hasName(one, alias));
+      const heir = defined.find((one) => one.name !== name && one.aliases.includes(name));
+      // Only fields are copied.
+      const hasEffect = other !== undefined || !isRoot(own.identity);
+      if (heir && hasEffect && wereSiblings(own.identity, taken) && !isCopy(claims.get(heir.name)!.identity))
+        throw chainError(siblings.prefix, [alias, name, heir.name]);
       if (other !== undefined) merge(other, own.identity, siblings);
       else if (taken !== undefined) own.copy ??= taken.ids[0]!;
       // Files that the history does not know may have it.
@@ -64,12 +81,30 @@ export function claimNames<I extends Identity>(
   return claims;
 }
 
+/** True if both were last defined by the same release. */
+function wereSiblings(one: Identity, other: Identity | undefined): boolean {
+  return one.last !== undefined && one.last === other?.last;
+}
+
+function isCopy({ defaults = [] }: Identity): boolean {
+  return defaults.some(({ copy }) => copy !== undefined);
+}
+
+function chainError(prefix: string, names: readonly string[]): MemoirError {
+  const [first, second, third] = names.map((name) => prefix + name);
+  const reason = `${second} is renamed to ${third}, and ${first} to ${second}, at once`;
+  const advice = `Rename ${second} in one release, and give ${first} a name that has not been used`;
+  return new MemoirError('SchemaIncompatible', `${reason}, which would mix their data. ${advice}`, {
+    reasons: [reason],
+  });
+}
+
 /** The id of a name in an identity. If it has none, it gets one that no sibling has ever had. */
 function idFor<I extends Identity>(name: string, identity: I, { all, history }: Siblings<I>): string {
   let id = identity.ids.find((one) => hasName({ ...identity, ids: [one] }, name));
   if (id === undefined) {
     id = name;
-    for (let use = 2; findIdentity(all, id) !== undefined; use++) id = `${name}#${use}`;
+    for (let use = 2; findIdentity(all, id) !== undefined; use++) id = numberedId(name, use);
     identity.ids.push(id);
   }
   if (id !== name || (identity.name !== name && identity.version > 0)) history.needsIds = true;
@@ -85,7 +120,11 @@ function merge<I extends Identity>(older: I, newer: I, { all, history }: Sibling
 }
 
 function mergeInto(older: Identity, newer: Identity): void {
-  newer.ids = [...older.ids.filter((id) => !newer.ids.includes(id)), ...newer.ids];
+  const added = older.ids.filter((id) => !newer.ids.includes(id));
+  // The values of a name that had been removed are stale.
+  const wasRemoved = (newer.last ?? -1) < (older.last ?? -1);
+  newer.ids = wasRemoved ? [...newer.ids, ...added] : [...added, ...newer.ids];
+  if (wasRemoved) newer.last = older.last!;
   newer.version = Math.max(older.version, newer.version);
   if (older.defaults !== undefined) newer.defaults = onePerVersion(older.defaults, newer.defaults ?? []);
   for (const field of older.fields ?? []) {

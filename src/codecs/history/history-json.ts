@@ -35,7 +35,7 @@ function recordCodec(): { readonly is: (data: unknown) => boolean } {
   const Identity: t.Mixed = t.recursion('Identity', () =>
     object(
       { name: t.string, ids: texts, version: t.number },
-      { dropped: t.number, defaults: t.array(Default), fields: t.array(Identity) },
+      { last: t.number, dropped: t.number, defaults: t.array(Default), fields: t.array(Identity) },
     ),
   );
   const Version = object(

@@ -57,6 +57,12 @@ export class Position {
     return this.#fields;
   }
 
+  /** The names of these fields in each type of object. */
+  get namesByObject(): readonly (readonly string[])[] {
+    const own = [...this.#records].filter((record) => this.ownerOf(record) === this);
+    return own.map(({ fields }) => fields.map(({ name }) => name));
+  }
+
   /** A field of the objects here, also if their type is recursive. */
   field(name: string): Position | undefined {
     const record = [...this.#records].find(({ fields }) => fields.some((field) => field.name === name));

@@ -33,10 +33,12 @@ export interface Release {
 export interface Identity {
   /** Its name in the newest release that defines it. */
   name: string;
-  /** Oldest first. If a row has values for several, the last one counts. */
+  /** If a row has values for several, the last one counts. */
   ids: string[];
   /** The highest version of its table or event type that has defined it; 0 if it was only ever mentioned. */
   version: number;
+  /** The last release that has defined it. */
+  last?: number;
   /** The release that has dropped it. */
   dropped?: number;
   /** At most one for each version. */
@@ -104,9 +106,14 @@ export function findIdentity<I extends Identity>(siblings: readonly I[] | undefi
   return siblings?.find(({ ids }) => ids.includes(id));
 }
 
-/** The name that an id was made for: `level` for `level#2`. */
+/** The id for the second or a later use of a name. Its suffix is one that no program gives to a name. */
+export function numberedId(name: string, use: number): string {
+  return `${name}#memoir${use}`;
+}
+
+/** The name that an id was made for. */
 export function nameOfId(id: string): string {
-  return id.replace(/#\d+$/, '');
+  return id.replace(/#memoir\d+$/, '');
 }
 
 export function hasName({ ids }: Identity, name: string): boolean {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { event } from '../../../../src/index.js';
-import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
+import { dataIn, emit, openRelease, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
 import type { Row } from '../../../model/harness/store-types.js';
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
@@ -19,6 +19,44 @@ describe.each([
     await run(users({ phone: text, level: z.int(), euros: z.int() }, { fields }));
     const third = { ...users({ phone: text, level: z.int(), cents: z.int() }), migrate: toCents };
     expect(await run(third, rowsOf('users'))).toEqual([{ id: 'a', phone: '1', level: 5, cents: 200 }]);
+  });
+
+  it('keeps the removed fields of list items that it changes', async () => {
+    const { run } = releaseFolder(snapshots);
+    const lines = (fields: z.ZodRawShape) => users({ lines: z.array(z.object(fields)) });
+    await run(
+      lines({ n: z.int(), note: text }),
+      put('users', {
+        id: 'a',
+        lines: [
+          { n: 1, note: 'x' },
+          { n: 2, note: 'y' },
+        ],
+      }),
+    );
+    await run(lines({ n: z.int() }));
+    const step = (row: Row) => ({ ...row, lines: (row['lines'] as Row[]).map(({ n }) => ({ n: String(n) })) });
+    const migrate = { users: { 2: step } };
+    await run({ ...lines({ n: z.string() }), migrate });
+    const [row] = await run({ ...lines({ n: z.string(), note: text }), migrate }, rowsOf('users'));
+    expect(row!['lines']).toEqual([
+      { n: '1', note: 'x' },
+      { n: '2', note: 'y' },
+    ]);
+  });
+
+  it('may pass on a field that a hotfix of the release before it has added', async () => {
+    const { run, log } = releaseFolder(snapshots);
+    const second = (more = {}) => ({ ...users({ cents: z.int(), ...more }), migrate: toCents });
+    await run(users({ euros: z.int() }), put('users', { id: 'a', euros: 1 }));
+    // A snapshot of it would close the way back.
+    await (await openRelease(second(), log)).close();
+    await run(users({ euros: z.int(), note: text }), put('users', { id: 'b', euros: 2, note: 'n' }));
+    expect(await run(second(), rowsOf('users'))).toEqual([
+      { id: 'a', cents: 100 },
+      { id: 'b', cents: 200 },
+    ]);
+    expect((await run(second({ note: text }), rowsOf('users')))[1]).toEqual({ id: 'b', cents: 200, note: 'n' });
   });
 
   it('can still read former names and removed fields, which outlive it', async () => {

@@ -35,10 +35,10 @@ describe.each([
     const cart = (more = {}) => users({ items: z.array(z.object({ sku: z.string(), n: z.int(), ...more })) });
     const [older, newer] = [cart(), cart({ coupon: text })];
     const item = (sku: string, n: number, coupon?: string) => ({ sku, n, ...(coupon && { coupon }) });
-    const itemsAfter = async (items: object[]) => {
+    const itemsAfter = async (items: object[], stored = [item('tea', 1, 'T'), item('jam', 1, 'J')]) => {
       const { run } = releaseFolder(snapshots);
       await run(older, put('users', { id: 'a', items: [] }));
-      await run(newer, put('users', { id: 'a', items: [item('tea', 1, 'T'), item('jam', 1, 'J')] }));
+      await run(newer, put('users', { id: 'a', items: stored }));
       await run(older, (store) => store.transact((tx) => tx['users']!.update('a', { items })));
       return (await run(newer, rowsOf('users')))[0]!['items'];
     };
@@ -56,6 +56,32 @@ describe.each([
       const refusal = { code: 'SchemaIncompatible', path: 'items' };
       await expect(itemsAfter([item('oat', 1), item('jam', 1)])).rejects.toMatchObject(refusal);
     });
+
+    it('tells items that look equal by their places, and is refused if it removes only one of them', async () => {
+      const both = [item('tea', 1, 'A'), item('tea', 1, 'B')];
+      const edited = await itemsAfter([item('tea', 2), item('tea', 1)], both);
+      expect(edited).toEqual([item('tea', 2, 'A'), item('tea', 1, 'B')]);
+      await expect(itemsAfter([item('tea', 1)], both)).rejects.toMatchObject({ code: 'SchemaIncompatible' });
+    });
+  });
+
+  it('keeps an unknown field only as long as its object stays in the same branch of a union', async () => {
+    const paying = (card = {}, bank = {}) => {
+      const ways = [
+        z.object({ by: z.literal('card'), n: z.int(), ...card }),
+        z.object({ by: z.literal('bank'), ...bank }),
+      ];
+      return users({ pay: z.union(ways) });
+    };
+    const [older, newer] = [paying(), paying({ ref: text }, { ref: z.int().optional() })];
+    const { run } = releaseFolder(snapshots);
+    const pay = (value: object) => (store: Store) => store.transact((tx) => tx['users']!.update('a', { pay: value }));
+    await run(older, put('users', { id: 'a', pay: { by: 'bank' } }));
+    await run(newer, pay({ by: 'card', n: 1, ref: 'R' }));
+    await run(older, pay({ by: 'card', n: 2 }));
+    expect(await run(newer, rowsOf('users'))).toEqual([{ id: 'a', pay: { by: 'card', n: 2, ref: 'R' } }]);
+    await run(older, pay({ by: 'bank' }));
+    expect(await run(newer, rowsOf('users'))).toEqual([{ id: 'a', pay: { by: 'bank' } }]);
   });
 
   it('keeps unknown fields in maps and unions, and through an undo', async () => {
