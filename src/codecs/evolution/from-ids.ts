@@ -61,8 +61,8 @@ interface FieldPlan extends FieldShape {
   readonly convert: Convert;
   /** The ids of the field whose value it gets if it has none. */
   readonly copied: readonly string[];
-  /** The defaults to try after that, as JSON. */
-  readonly defaults: readonly string[];
+  /** The value that it gets otherwise. */
+  readonly defaultJson: string | undefined;
   /** True if the rows of the reader say by themselves that the field was left out on purpose. */
   readonly keepsOmitted: boolean;
 }
@@ -140,16 +140,12 @@ class Converters {
 
   #plan(field: FieldShape, position: Position): FieldPlan {
     const reader = this.#reader;
-    const own = reader.defaultAt(position);
-    // The release of a migration step may have kept the default of one that was never recorded.
-    const others = field.optional || this.#options.isLenient !== true ? [] : reader.identityAt(position)?.defaults;
-    const values = [own, ...(others ?? [])].flatMap((one) => one?.value ?? []);
     return {
       ...field,
       ids: reader.idsAt(position),
       convert: this.of(field.shape, position),
       copied: reader.copiedIdsAt(position),
-      defaults: values,
+      defaultJson: reader.defaultAt(position)?.value,
       keepsOmitted: field.optional && reader.omitsOnPurpose(position),
     };
   }
@@ -163,7 +159,8 @@ class Converters {
       run.misfit = { path: [...run.path, id], describe: () => 'is not a field of the definition' };
       return false;
     }
-    if ((identity?.dropped ?? Infinity) >= dropsBefore) run.unknown.push({ path: [...run.path], id, value });
+    const isRemoved = (identity?.last ?? Infinity) < this.#reader.usedBy;
+    if ((identity?.dropped ?? Infinity) >= dropsBefore) run.unknown.push({ path: [...run.path], id, value, isRemoved });
     return true;
   }
 
@@ -229,8 +226,8 @@ function convertField(field: FieldPlan, object: Row, run: Run): unknown {
   }
   const copied = valueOf(object, field.copied);
   if (copied !== undefined && !isOmitted(copied)) return convertAt(name, cloneData(copied), convert, run);
-  for (const text of field.defaults) {
-    const converted = convertAt(name, plainFromJson(JSON.parse(text)), convert, run);
+  if (field.defaultJson !== undefined) {
+    const converted = convertAt(name, plainFromJson(JSON.parse(field.defaultJson)), convert, run);
     if (converted !== MISFIT) return converted;
   }
   if (optional || run.isLenient) return undefined;

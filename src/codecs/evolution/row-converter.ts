@@ -16,7 +16,7 @@ export type ConvertRow = (row: Row, unknown: readonly UnknownValue[], origin?: E
 /** @param writer its version is at most that of `now` */
 export function rowConverter(mapping: SchemaMapping, writer: PlacedDefinition, now: CurrentRowSchema): ConvertRow {
   const reader = mapping.asDefined(now);
-  if (writer.version < now.version) return migrator(writer, reader, now, mapping.written.record === undefined);
+  if (writer.version < now.version) return migrator(mapping, writer, now);
   const [first, second] = [toIds(writer), fromIds(reader)];
   return (row, unknown) => {
     try {

@@ -29,7 +29,8 @@ export class SchemaMapping {
     this.written = written;
     this.today = today;
     // Without a history of its own, a reader knows two releases: the writer and itself.
-    this.#ofReader = today.releases?.of(today) ?? addRelease(inferHistory([written]), today);
+    this.#ofReader =
+      today.releases?.of(today) ?? addRelease(inferHistory([written]), { ...today, prefersOwnNames: true });
     this.history = this.#ofReader.history;
     this.#ofWriter = { ids: {}, release: -1, ...written.record, history: this.history };
     for (const kind of ['tables', 'events'] as const)

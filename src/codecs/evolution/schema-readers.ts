@@ -12,7 +12,7 @@ import { rowConverter } from './row-converter.js';
 import { SchemaMapping } from './schema-mapping.js';
 import { storedRowCoder } from './unknown-fields.js';
 import { unknownTable, type UnknownTable } from './unknown-table.js';
-import { unknownValuesOf, withUnknownValues } from './unknown-values.js';
+import { isOmitted, unknownValuesOf, withUnknownValues } from './unknown-values.js';
 
 /** Reads a stored table's rows and converts them to the current schema. */
 export interface TableReader {
@@ -110,8 +110,11 @@ export function tableConverter(
   if (isUnchanged(writer, mapping.asDefined(now)) && (!hasEvents || hasSameEvents(mapping))) return undefined;
   const convert = rowConverter(mapping, writer, now);
   const convertEvent = hasEvents ? eventRowConverter(mapping, now.name) : undefined;
-  const { unknownFields } = mapping.today;
-  const keep = ({ row, unknown }: ConvertedRow): Row => {
+  const { unknownFields, releases } = mapping.today;
+  const keep = ({ row, unknown: all }: ConvertedRow): Row => {
+    // Nodes of a state machine with an older version of memoir keep no others, and must have the same state.
+    const unknown =
+      releases === undefined ? all.filter(({ path, value }) => path.length === 0 && !isOmitted(value)) : all;
     // The rows of a projection are made again from their sources.
     if (unknown.length === 0 || unknownFields === undefined || now.isDerived === true) return row;
     unknownFields.add(now.name);

@@ -11,6 +11,7 @@ export function convertingReader(read: RowReader, writer: Shape, reader: Shape):
   if (isSameShape(writer, reader)) return read;
   const [stored, now] = [writer, reader].map((row) => ({ name: 'row', version: 1, row }));
   const history = inferHistory([{ tables: [], events: [stored!] }]);
-  const convert = fromIds(PlacedDefinition.of(now!, 'events', addRelease(history, { tables: [], events: [now!] })));
+  const record = addRelease(history, { tables: [], events: [now!], prefersOwnNames: true });
+  const convert = fromIds(PlacedDefinition.of(now!, 'events', record));
   return (from) => convert(read(from) as Row).row;
 }

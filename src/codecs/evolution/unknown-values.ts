@@ -15,6 +15,8 @@ export interface UnknownValue {
   readonly value: unknown;
   /** If the value is `OMITTED` and the definition has the field: its name. The row may show a default there. */
   readonly shownAs?: string;
+  /** True if only earlier releases define the field. Its value is no reason to refuse a write. */
+  readonly isRemoved?: boolean;
   /** The branches of unions that it belongs to, each `up` steps before the end of the path. */
   readonly branches?: readonly { readonly up: number; readonly fits: (value: unknown) => boolean }[];
 }
@@ -98,7 +100,7 @@ export function moveValues(values: readonly UnknownValue[], change: RowChange): 
       if (Array.isArray(before) && Array.isArray(after) && !matches.has(before))
         matches.set(before, (change.isStep === true ? matchMigratedItems : matchItems)(before, after));
       const next = typeof step === 'number' ? (matches.get(before)?.[step] ?? -1) : step;
-      if (next === AMBIGUOUS && change.mayLose !== true) throw ambiguousError(path, one.id);
+      if (next === AMBIGUOUS && change.mayLose !== true && one.isRemoved !== true) throw ambiguousError(path, one.id);
       path.push(next);
       before = partOf(before, step);
       after = partOf(after, next);
@@ -113,7 +115,7 @@ export function moveValues(values: readonly UnknownValue[], change: RowChange): 
 
 function ambiguousError(path: Path, id: string): MemoirError {
   const list = path.join('.');
-  const reason = `${list}: an item has the field ${id}, which another release defines and this one does not`;
+  const reason = `${list}: an item has the field ${id}, which a newer release defines and this one does not`;
   const message =
     `${reason}, and it is not clear which item is which after the change. Leave the first field of an item as it ` +
     'is, remove and add items in separate statements, and remove equal items together. If no release needs the ' +

@@ -31,6 +31,8 @@ export interface Definitions extends StoreSchema {
   readonly drop?: Drop | undefined;
   /** True if these are only what the schema of a file says. */
   readonly isInferred?: boolean;
+  /** True to ignore the aliases of a field whose own name is stored, as all versions of a state machine must. */
+  readonly prefersOwnNames?: boolean;
   /** The name of the effect and the event type of each handler. */
   readonly handlers?: readonly (readonly [effect: string, event: string])[] | undefined;
 }
@@ -56,8 +58,8 @@ export function addRelease(before: SchemaHistory, definitions: Definitions, isIn
   const { drop = [] } = definitions;
   // A release that returns to an old schema, and drops what came after it, means the newest use of each name.
   const recorded = known ?? (drop.length > 0 ? undefined : before.releases.findLast((one) => one.schema === schema));
-  const recorder = new ReleaseRecorder(JSON.parse(JSON.stringify(before)) as SchemaHistory, recorded);
-  const { ids, handlers } = recorder.record(definitions);
+  const recorder = new ReleaseRecorder(JSON.parse(JSON.stringify(before)) as SchemaHistory, definitions, recorded);
+  const { ids, handlers } = recorder.record();
   const isUnchanged = known !== undefined && JSON.stringify(ids) === JSON.stringify(known.ids ?? {});
   const history = isUnchanged ? before : recorder.history;
   if (!isUnchanged) {
@@ -69,6 +71,10 @@ export function addRelease(before: SchemaHistory, definitions: Definitions, isIn
       ...(handlers.length > 0 && { handlers }),
     });
   }
+  // The release that has written the log last reads it by the same aliases with an older version of memoir.
+  const last = before.releases.at(-1);
+  if (last?.isInferred === true && last.schema === schema && Object.keys(ids).length === 0)
+    history.needsIds = before.needsIds;
   if (known === undefined) dropNames(drop, { history, defined: recorder.defined, isIncomplete });
   const firstWithSchema = history.releases.findIndex((one) => one.schema === schema);
   return { history, ids, firstWithSchema, release: history.releases.findIndex(isSame) };
@@ -117,17 +123,20 @@ function defaultText({ fallback }: Notes): string | undefined {
 class ReleaseRecorder {
   readonly history: SchemaHistory;
   readonly defined = new Set<Identity>();
+  readonly #definitions: Definitions;
   readonly #recorded: Release | undefined;
   readonly #release: number;
 
   /** @param recorded a release with the same schema, whose names mean the same */
-  constructor(history: SchemaHistory, recorded: Release | undefined) {
+  constructor(history: SchemaHistory, definitions: Definitions, recorded: Release | undefined) {
     this.history = history;
+    this.#definitions = definitions;
     this.#recorded = recorded;
     this.#release = history.releases.length;
   }
 
-  record({ tables, events = [], handlers = [] }: Definitions): Required<Pick<Release, 'ids' | 'handlers'>> {
+  record(): Required<Pick<Release, 'ids' | 'handlers'>> {
+    const { tables, events = [], handlers = [] } = this.#definitions;
     const all = [...this.#roots('tables', tables), ...this.#roots('events', events)];
     const ids = Object.fromEntries(all.filter(([, own]) => Object.keys(own).length > 0));
     return { ids, handlers: handlers.map(([effect, type]) => [effect, idsOf(ids, 'events', type)[''] ?? type]) };
@@ -163,7 +172,9 @@ class ReleaseRecorder {
     for (const owner of new Set(fields.map(({ parent }) => parent!))) {
       const all = (identities.get(owner)!.fields ??= []);
       const defined = Array.from(owner.fields.values(), ({ name: field, path }) => {
-        return { name: field, aliases: notes.get(path)?.aliases ?? [], recordedId: idIn(recordedIds, path, field) };
+        const isByName = this.#definitions.prefersOwnNames === true && all.some((one) => hasName(one, field));
+        const aliases = isByName ? [] : (notes.get(path)?.aliases ?? []);
+        return { name: field, aliases, recordedId: idIn(recordedIds, path, field) };
       });
       const prefix = `${name}${owner.path}.`;
       const claims = claimNames({ history, prefix, all, create: newField }, defined);

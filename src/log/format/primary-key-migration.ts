@@ -75,7 +75,8 @@ export function duplicateKeyError(
   const cause = aliases.length === 0 ? '`migrate`' : `its alias ${aliases.join(', ')}`;
   const where = offset === undefined ? 'the snapshot' : `batch ${offset}`;
   const reason = `table ${table}: ${cause} gives two rows of ${where} the key ${show(key)}`;
-  return new MemoirError('SchemaIncompatible', `${reason}; keys must be unique`, {
+  const advice = aliases.length === 0 ? '' : '. Leave out the alias, and move the rows that you need in an upgrade';
+  return new MemoirError('SchemaIncompatible', `${reason}; keys must be unique${advice}`, {
     table,
     key: tupleOf(key),
     reasons: [reason],

@@ -17,38 +17,52 @@ const cases = folders.flatMap((folder) =>
   [avro, json].flatMap((codec) => [true, false].map((hasSnapshot) => ({ folder, codec, hasSnapshot }))),
 );
 
-describe.each(cases)(
-  '$folder with rows as $codec.name, with its snapshot: $hasSnapshot',
-  ({ folder, codec, hasSnapshot }) => {
-    function copiedLog() {
-      const { dir } = releaseFolder();
-      cpSync(join(root, 'test/golden', folder, codec.name), dir, { recursive: true });
-      if (!hasSnapshot) for (const file of readdirSync(dir)) if (file.startsWith('snapshot')) rmSync(join(dir, file));
-      return fileLog({ dir, codec });
-    }
+function copiedLog({ folder, codec, hasSnapshot }: (typeof cases)[number]) {
+  const { dir } = releaseFolder();
+  cpSync(join(root, 'test/golden', folder, codec.name), dir, { recursive: true });
+  if (!hasSnapshot) for (const file of readdirSync(dir)) if (file.startsWith('snapshot')) rmSync(join(dir, file));
+  return fileLog({ dir, codec });
+}
 
-    it('has all rows and events, and lets its first release go on', async () => {
-      const log = copiedLog();
-      const store = await openRelease(second, log);
-      expect(rowsOf('tasks')(store)).toEqual([
-        { id: 'a', phone: 'tel of a', level: 1 },
-        { id: 'b', phone: 'phone of b', level: 2, note: 'kept' },
-      ]);
-      expect(dataIn('s')(store)).toEqual([{ sum: 1 }]);
-      await store.close();
-      await using older = await openRelease(first, log);
-      expect(rowsOf('jobs')(older)).toEqual([
-        { id: 'a', tel: 'tel of a' },
-        { id: 'b', tel: 'phone of b' },
-      ]);
-    });
+describe.each(cases)('$folder with rows as $codec.name, with its snapshot: $hasSnapshot', (stored) => {
+  it('has all rows and events, and lets its first release go on', async () => {
+    const log = copiedLog(stored);
+    const store = await openRelease(second, log);
+    expect(rowsOf('tasks')(store)).toEqual([
+      { id: 'a', phone: 'tel of a', level: 1 },
+      { id: 'b', phone: 'phone of b', level: 2, note: 'kept' },
+    ]);
+    expect(dataIn('s')(store)).toEqual([{ sum: 1 }]);
+    await store.close();
+    await using older = await openRelease(first, log);
+    expect(rowsOf('jobs')(older)).toEqual([
+      { id: 'a', tel: 'tel of a' },
+      { id: 'b', tel: 'phone of b' },
+    ]);
+  });
 
-    it('gives a migration step the fields that it reads, under either name', async () => {
-      const Task = t.strict({ id: t.string, both: t.string });
-      const tasks = table(Task, { primaryKey: 'id', aliases: ['jobs'] });
-      const migrate = { tasks: { 2: ({ id, tel, phone }: Row) => ({ id, both: tel ?? phone ?? '' }) } };
-      await using store = await openRelease({ tables: { tasks }, migrate }, copiedLog());
-      expect(rowsOf('tasks')(store).map(({ both }) => both)).toEqual(['tel of a', 'phone of b']);
-    });
-  },
-);
+  it('gives a migration step the fields that it reads, under either name', async () => {
+    const Task = t.strict({ id: t.string, both: t.string });
+    const tasks = table(Task, { primaryKey: 'id', aliases: ['jobs'] });
+    const migrate = { tasks: { 2: ({ id, tel, phone }: Row) => ({ id, both: tel ?? phone ?? '' }) } };
+    await using store = await openRelease({ tables: { tasks }, migrate }, copiedLog(stored));
+    expect(rowsOf('tasks')(store).map(({ both }) => both)).toEqual(['tel of a', 'phone of b']);
+  });
+});
+
+it('gives an existing step a removed field in a spread, and not the default of its own release', async () => {
+  const Task = t.strict({ id: t.string, level: t.Int, seen: t.string });
+  const tasks = table(Task, { primaryKey: 'id', aliases: ['jobs'], fields: { level: { default: 100 } } });
+  const step = (row: Row) => {
+    const { id, level = 1, note = '-' } = { ...row };
+    return { id, level: 100 * Number(level), seen: note };
+  };
+  await using store = await openRelease(
+    { tables: { tasks }, migrate: { tasks: { 2: step } } },
+    copiedLog({ folder: 'releases-50a5953', codec: json, hasSnapshot: false }),
+  );
+  expect(rowsOf('tasks')(store)).toEqual([
+    { id: 'a', level: 100, seen: '-' },
+    { id: 'b', level: 200, seen: 'kept' },
+  ]);
+});

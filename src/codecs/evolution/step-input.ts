@@ -1,0 +1,64 @@
+import { PlacedDefinition } from '../history/placed-definition.js';
+import { Position } from '../history/position.js';
+import { findIdentity, nameOfId, type SchemaHistory } from '../history/schema-history.js';
+import { cloneData, getOwn } from '../values/plain-data.js';
+import { fromIds, type ConvertedRow } from './from-ids.js';
+import { isUnchanged } from './is-unchanged.js';
+import { toIds } from './to-ids.js';
+import { isOmitted, objectAt } from './unknown-values.js';
+
+/** The argument of a migration step, and the values that are kept through the step. */
+export interface StepInput extends ConvertedRow {
+  /** Fields that were added for the step to read. It may pass them on, but they are no part of its result. */
+  readonly extras?: readonly string[];
+}
+
+export function asStored({ row, unknown }: ConvertedRow): StepInput {
+  return { row: cloneData(row), unknown };
+}
+
+/** Returns a function that shows a row as the last definition of its version does. */
+export function stepInput(history: SchemaHistory, source: PlacedDefinition): (stored: ConvertedRow) => StepInput {
+  const { identity, version } = source;
+  const versions = identity?.versions ?? [];
+  const found = versions.find((one) => one.version === version);
+  const last = found === undefined ? source : new PlacedDefinition({ ...found, identity, release: Infinity });
+  // A release can move a field by a step and drop it. Later drops must not change what the step has computed.
+  const [next] = versions.filter((one) => one.version > version).sort((a, b) => a.since - b.since);
+  const [first, second] = [toIds(source), fromIds(last, { dropsBefore: next?.since ?? Infinity, isLenient: true })];
+  const isAsShown = isUnchanged(source, last) && !last.hasFieldHistory;
+  // The step may have been written for a version of memoir that gave it all stored fields.
+  const isOlderThanRecord = history.releases.slice(0, next?.since).every(({ isInferred }) => isInferred);
+  const others = isOlderThanRecord ? [...source.root.fields.keys()].filter((name) => !last.root.fields.has(name)) : [];
+  const result = next?.version === version + 1 ? Position.ofRow(next.row) : undefined;
+  const extras = others.filter((name) => result?.fields.has(name) === false);
+  return (stored) => {
+    if (isAsShown && stored.unknown.length === 0) return asStored(stored);
+    const input = second(first(stored.row, stored.unknown));
+    addOtherNames(input, source, last);
+    for (const name of others)
+      if (Object.hasOwn(input.row, name)) Object.defineProperty(input.row, name, { enumerable: true });
+    return { ...input, extras };
+  };
+}
+
+/** Lets a step read former names and removed fields. They are not enumerable, so that a spread leaves them out. */
+function addOtherNames({ row, unknown }: ConvertedRow, source: PlacedDefinition, last: PlacedDefinition): void {
+  const add = (object: object | undefined, ids: readonly string[], value: unknown): void => {
+    for (const name of ids.map(nameOfId)) {
+      if (object === undefined || Object.hasOwn(object, name) || value === undefined || isOmitted(value)) continue;
+      if (object === row && last.root.fields.has(name)) continue;
+      Object.defineProperty(object, name, { value, writable: true, configurable: true });
+    }
+  };
+  for (const [name, position] of last.root.fields) {
+    const ids = last.idsAt(position);
+    // Names that the field gets later must not change what the step computes.
+    const former = ids.filter((id, i) => i > ids.indexOf(last.idAt(position)) || source.root.fields.has(id));
+    add(row, former, getOwn(row, name));
+  }
+  for (const { path, id, value } of unknown) {
+    const identity = path.length === 0 ? findIdentity(last.identity?.fields, id) : undefined;
+    add(objectAt(row, path), identity?.ids ?? [id], cloneData(value));
+  }
+}
