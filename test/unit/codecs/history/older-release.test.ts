@@ -197,7 +197,7 @@ describe('a snapshot', () => {
     const newer = createStore(
       users({ name: z.string() }, { fields: { name: { aliases: ['title'] } } }),
     ) as unknown as Store;
-    put('users', { id: 'a', name: 'x' })(newer);
+    void put('users', { id: 'a', name: 'x' })(newer);
     const older = createStore({ ...users({ title: z.string() }), snapshot: await readSnapshot(await bytesOf(newer)) });
     expect(rowsOf('users')(older as unknown as Store)).toEqual([{ id: 'a', title: 'x' }]);
   });
