@@ -54,7 +54,7 @@ export class EffectCatchUp {
 
   constructor(parts: EffectCatchUpParts) {
     this.#parts = parts;
-    this.#marks = marksOf(parts.definition, parts.outbox.events);
+    this.#marks = marksOf(parts.definition, parts.parts.settings.releases?.of());
   }
 
   /** The first batch whose deliveries are missing; Infinity if there is none. */

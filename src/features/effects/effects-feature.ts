@@ -1,6 +1,6 @@
 import type { Erasures } from '../../log/erasures.js';
 import type { StoreParts } from '../../store/store-parts.js';
-import { markMissedEvents, type NewerEffects } from './missed-events.js';
+import { markMissedEvents, type EffectReleases, type NewerEffects } from './missed-events.js';
 import { OutboxReader } from './outbox-reader.js';
 import type { Outbox } from './outbox.js';
 
@@ -16,7 +16,7 @@ interface Outboxes {
 
 interface ReleaseSettings {
   /** Undefined if the store records no history. */
-  readonly releases: { newerEffects(): NewerEffects } | undefined;
+  readonly releases: EffectReleases | undefined;
 }
 
 type Needed = StoreParts & { readonly settings: EffectSettings & ReleaseSettings };
@@ -27,7 +27,7 @@ export function addEffects({ settings: { outbox, releases }, log, feed, views, t
   if (outbox !== undefined) transactions.hooks.add('storeEvents', (tx, changes) => outbox.record(tx, changes));
   transactions.hooks.add('stamp', (tx) => {
     const { events } = tx;
-    if (events !== undefined && releases !== undefined) markMissedEvents(tx, events, releases.newerEffects());
+    if (events !== undefined && releases !== undefined) markMissedEvents(tx, events, releases);
   });
   const newerEffects = (): NewerEffects => releases?.newerEffects() ?? new Map();
   return { outbox: outbox && new OutboxReader({ outbox, log, feed, views, newerEffects }) };

@@ -1,7 +1,8 @@
+import { rootIdentityOf, rootIdOf } from '../../codecs/history/placed-definition.js';
+import type { SchemaRecord } from '../../codecs/history/schema-history.js';
 import type { AnyEvent } from '../../log/batch.js';
 import { missedSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
-import type { EventDefinition } from '../events/event.js';
 import type { EffectDefinition } from './effect.js';
 
 // An older release cannot store a delivery for a handler that it lacks: it may have no outbox at all. So each of its
@@ -9,6 +10,12 @@ import type { EffectDefinition } from './effect.js';
 
 /** By effect, the event types that only newer releases handle. */
 export type NewerEffects = ReadonlyMap<string, ReadonlySet<string>>;
+
+/** What effects need to know about the history of a log. */
+export interface EffectReleases {
+  of(): SchemaRecord;
+  newerEffects(): NewerEffects;
+}
 
 /** A sequence by which older releases mark the events of a type that an effect has missed. */
 export interface MissedMark {
@@ -18,23 +25,21 @@ export interface MissedMark {
 }
 
 /** Marks a batch whose events only newer releases handle. */
-export function markMissedEvents(tx: OpenTransaction, events: readonly AnyEvent[], newer: NewerEffects): void {
-  for (const [effect, types] of newer) {
+export function markMissedEvents(tx: OpenTransaction, events: readonly AnyEvent[], releases: EffectReleases): void {
+  for (const [effect, types] of releases.newerEffects()) {
     for (const { type } of events) {
       if (!types.has(type)) continue;
-      const sequence = missedSequence(effect, type);
+      const sequence = missedSequence(effect, rootIdOf(type, 'events', releases.of().ids));
       const first = tx.storedSequences.get(sequence) ?? 0;
       tx.recordSequence(sequence, first > 0 ? first : tx.offset);
     }
   }
 }
 
-/** The marks that older releases can have left for an effect. They may know a type by one of its aliases. */
-export function marksOf(
-  { name, handlers }: EffectDefinition,
-  events: ReadonlyMap<string, EventDefinition>,
-): readonly MissedMark[] {
-  return [...handlers.keys()].flatMap((type) =>
-    [type, ...events.get(type)!.aliases].map((known) => ({ sequence: missedSequence(name, known), type })),
-  );
+/** The marks that older releases can have left for an effect: one for each id that the history has for a type. */
+export function marksOf({ name, handlers }: EffectDefinition, record: SchemaRecord | undefined): readonly MissedMark[] {
+  return [...handlers.keys()].flatMap((type) => {
+    const ids = (record && rootIdentityOf(type, 'events', record))?.ids ?? [];
+    return ids.map((id) => ({ sequence: missedSequence(name, id), type }));
+  });
 }

@@ -142,6 +142,30 @@ describe.each([
     expect(calls).toEqual(['renamed a1']);
   });
 
+  it('a missed event is delivered by a release that has left the alias of its type out', async () => {
+    const renamed = release('renamed', [], { Opened: Ticket, Solved: event(Ticket, { aliases: ['Closed'] }) });
+    const later = release('later', ['Solved'], { Opened: Ticket, Solved: Ticket });
+    const log = await upgraded(newLog(), plain, renamed);
+    await run(log, later);
+    await run(log, plain, (store) => emit(store, 'Closed', 'a1'));
+    await run(log, later);
+    expect(calls).toEqual(['later a1']);
+  });
+
+  it('a missed event is not taken for one of the type that had its name before', async () => {
+    const renamed = release('renamed', [], { Solved: event(Ticket, { aliases: ['Closed'] }) });
+    const types = { Solved: Ticket, Closed: Ticket };
+    const [reused, later] = [release('reused', ['Solved'], types), release('later', ['Solved', 'Closed'], types)];
+    const log = await upgraded(newLog(), plain, renamed);
+    await run(log, reused);
+    await run(log, later);
+    await run(log, reused, (store) =>
+      store.transact((tx) => [tx.emit('Solved' as Type, { id: 'a1' }), tx.emit('Closed', { id: 'b1' })]),
+    );
+    await run(log, later);
+    expect(calls).toEqual(['reused a1', 'later b1']);
+  });
+
   it('a release in between delivers its own types, and leaves the others', async () => {
     const log = await upgraded(newLog(), plain, older);
     await run(log, newer);
