@@ -35,6 +35,10 @@ export function isOutdatedRead(error: unknown): boolean {
   return error instanceof MemoirError && ['OffsetCompacted', 'OffsetInvalid', 'LineageChanged'].includes(error.code);
 }
 
+function unreadableError(cause: unknown): MemoirError {
+  return new MemoirError('LogRefused', 'the log cannot be read any more', { cause });
+}
+
 export interface BlockReceiverParts {
   readonly parts: FullParts;
   readonly queue: CommitQueue;
@@ -53,6 +57,7 @@ export class BlockReceiver {
   #waiting = new Set<() => void>();
   /** Decodes the blocks of other processes, as long as the number of tables is the same. */
   #decoder: { readonly tables: number; readonly decode: (entry: Entry) => AnyBatch } | undefined;
+  #failure: { readonly cause: unknown } | undefined;
   /** How often the log was read again. */
   reloads = 0;
   /** Resolves when the state may be replaced. Called while no append is in progress. */
@@ -70,6 +75,11 @@ export class BlockReceiver {
   stop(): void {
     this.#ends.abort();
     this.advanced();
+  }
+
+  /** @throws `LogRefused` if this has ended with an error: nothing would resume the queue after a conflict */
+  checkReceiving(): void {
+    if (this.#failure !== undefined) throw unreadableError(this.#failure.cause);
   }
 
   /** Resolves when the blocks that have stopped the queue are applied. */
@@ -116,10 +126,11 @@ export class BlockReceiver {
   #fail(error: unknown): void {
     if (this.#isOver()) return;
     const { parts, queue, election } = this.#parts;
+    this.#failure = { cause: error };
     this.stop();
     // Without heartbeats, another process takes over.
     void election.close();
-    queue.takeBack(() => new MemoirError('LogRefused', 'the log cannot be read any more', { cause: error }));
+    queue.takeBack(() => unreadableError(error));
     parts.settings.onError(error);
     parts.streams.close();
   }

@@ -113,6 +113,7 @@ export class SharedWriter implements FullWriter {
   }
 
   checkWritable(): void {
+    this.#receiver.checkReceiving();
     this.#parts.writer.checkWritable();
     this.#parts.election.checkWriter();
   }
@@ -260,6 +261,7 @@ export class SharedWriter implements FullWriter {
       if (log.writer === ANY_PROCESS) await turns.ready();
       const { epoch } = log;
       if (this.#alone !== undefined && !isAlone) await this.#alone;
+      this.#receiver.checkReceiving();
       try {
         return await attempt();
       } catch (error) {

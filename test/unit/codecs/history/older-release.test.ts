@@ -146,8 +146,7 @@ describe.each([
 });
 
 describe('two releases on a shared log', () => {
-  const joiner = () => {
-    const medium = new BlockMedium();
+  const joiner = (medium = new BlockMedium()) => {
     const log = () => sharedLog(() => Promise.resolve(medium.open()), { name: 'n', writers: 'many' });
     return (release: Release) => openRelease(release, log());
   };
@@ -177,6 +176,29 @@ describe('two releases on a shared log', () => {
     expect(rowsOf('users')(newer).map((row) => row['phone'])).toEqual(['1', '2']);
   });
 
+  it.each<[string, Release]>([
+    ['a migrated row', { ...users({ state: z.enum(['a', 'b']) }), migrate: { users: { 2: (row: object) => row } } }],
+    ['a new enum value', users({ state: z.enum(['a', 'b']) })],
+  ])('end the calls of the older one that writes just after %s', async (_, release) => {
+    const medium = new BlockMedium();
+    const join = joiner(medium);
+    const onError = vi.fn();
+    const older = await join({ ...users({ state: z.enum(['a']) }), onError });
+    await put('users', { id: '1', state: 'a' })(older);
+    await using newer = await join(release);
+    await older.sync();
+    const wake = vi.spyOn(medium, 'wake').mockReturnValue();
+    await put('users', { id: '2', state: 'b' })(newer);
+    const append = vi.spyOn(medium, 'append');
+    const refused = expect(put('users', { id: '3', state: 'a' })(older)).rejects.toThrow('cannot be read');
+    await vi.waitFor(() => expect(append).toHaveBeenCalled());
+    wake.mockRestore();
+    medium.wake();
+    await refused;
+    await older.close();
+    expect(onError.mock.calls).toMatchObject([[{ reason: 'ReleaseTooOld' }]]);
+  });
+
   it('stop the older one when the newer one drops what it defines', async () => {
     const join = joiner();
     const onError = vi.fn();
@@ -197,7 +219,7 @@ describe('a snapshot', () => {
     const newer = createStore(
       users({ name: z.string() }, { fields: { name: { aliases: ['title'] } } }),
     ) as unknown as Store;
-    void put('users', { id: 'a', name: 'x' })(newer);
+    await put('users', { id: 'a', name: 'x' })(newer);
     const older = createStore({ ...users({ title: z.string() }), snapshot: await readSnapshot(await bytesOf(newer)) });
     expect(rowsOf('users')(older as unknown as Store)).toEqual([{ id: 'a', title: 'x' }]);
   });
