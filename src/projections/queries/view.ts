@@ -1,9 +1,13 @@
+import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Engine } from '../tables/engine.js';
 import type { ReadSet } from './read-set.js';
 import { INSPECT } from './summary.js';
 import { tablesSummary, UntypedTableReader } from './table-reader.js';
 import type { ReadContext } from './read-context.js';
+
+/** The key of the method of a view that returns the definition of a table, even if its rows are not up to date. */
+const DEFINITION_OF = Symbol.for('memoir.definitionOf');
 
 /** A state that stays in memory until it is released. */
 export interface PinnedState {
@@ -96,6 +100,10 @@ export class ViewFacade {
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  [DEFINITION_OF](table: string): TableDefinition | undefined {
+    return this.#view.state.tables.get(table)?.definition;
   }
 
   [INSPECT](): object {

@@ -9,6 +9,9 @@ import type { AnyServeOptions } from '../options.js';
 import type { ServerParts } from '../route.js';
 import type { TableHistory } from '../../protocol/definitions.js';
 
+/** A method of views. */
+const DEFINITION_OF = Symbol.for('memoir.definitionOf');
+
 export type Row = Readonly<Record<string, unknown>>;
 
 /** A table that has a rule. */
@@ -63,9 +66,11 @@ export class Policy {
       checkRule(`access.${name}`, rule);
       this.tables.set(name, tableOf(view, name));
     }
-    this.#all = queryOnView(view, names, relations);
+    // The readers of the view itself throw for a projection that is not built yet.
+    const readers = Object.fromEntries(names.map((name) => [name, readerWith(tableOf(view, name))]));
+    this.#all = queryOnView(readers, names, relations);
     this.servedRelations = this.#between(relations as Relations);
-    this.#served = queryOnView(view, [...this.tables.keys()], this.servedRelations);
+    this.#served = queryOnView(readers, [...this.tables.keys()], this.servedRelations);
     // What is the same for all users can be checked now.
     for (const [name, rule] of Object.entries(access))
       this.#compile(name, isFunction(rule!.read) || rule!.read, isFunction(rule!.hide) ? [] : (rule!.hide ?? []));
@@ -138,8 +143,13 @@ function checkRule(path: string, rule: unknown): void {
     throw invalidOption(path, 'must be { read } or { read, hide }');
 }
 
-export function tableOf(view: View<Tables>, name: string): ServedTable {
-  return (view[name] as unknown as { readonly statistics: { readonly definition: ServedTable } }).statistics.definition;
+function tableOf(view: View<Tables>, name: string): ServedTable {
+  return (view as unknown as { [DEFINITION_OF](table: string): ServedTable })[DEFINITION_OF](name);
+}
+
+/** Of the reader of a table, `queryOnView` needs no more than this. */
+export function readerWith(definition: object): object {
+  return { scan: true, statistics: { definition } };
 }
 
 function isFunction(value: unknown): value is (...args: readonly unknown[]) => unknown {

@@ -3,6 +3,7 @@ import { idOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '..
 import { MemoirError } from '../../index.js';
 import type { ErrorCode, Meta, Tables, Transaction } from '../../index.js';
 import { callInfo } from '../../protocol/caller.js';
+import { ProblemError } from '../http/problems.js';
 import type { Executed, Job } from './executor.js';
 
 interface Committed {
@@ -23,6 +24,7 @@ const STORE_FAILURES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'LogRefused',
   'OutcomeUnknown',
   'PendingFull',
+  'ProjectionStale',
   'StoreClosed',
 ]);
 
@@ -63,11 +65,18 @@ export class StoreExecutor {
     } catch (error) {
       if (!progress.hasStarted || (error instanceof MemoirError && STORE_FAILURES.has(error.code))) throw error;
       if (!isExpected(error)) this.#onError(error);
+      if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') throw needsNewerRelease();
       const refusal = refusalAfter(call, error);
       if (refusal === undefined) throw new MemoirError('LogRefused', 'an outcome cannot be stored', { cause: error });
       return await this.execute({ command, input, call: { ...call, refusal } });
     }
   }
+}
+
+/** The outcome stays open, and the client sends the command again. */
+function needsNewerRelease(): ProblemError {
+  const detail = 'only a newer release of the server can run this command: send it again later';
+  return new ProblemError(503, { code: 'SchemaIncompatible', detail });
 }
 
 function isExpected(error: unknown): boolean {

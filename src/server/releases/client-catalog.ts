@@ -1,6 +1,6 @@
 import { MemoirError } from '../../index.js';
 import { queryOnView, type UntypedQueryBuilder } from '../../query.js';
-import type { Policy, StatedRelation } from '../access/policy.js';
+import { readerWith, type Policy, type StatedRelation } from '../access/policy.js';
 import { definitionsDiffer, ProblemError } from '../http/problems.js';
 import type { TableTranslation } from './table-translation.js';
 
@@ -22,8 +22,7 @@ export function clientCatalog(tables: ReadonlyMap<string, TableTranslation>, pol
       const target = found?.target === undefined ? undefined : byServerName.get(found.target);
       return target === undefined ? [] : [{ name, fields, to: () => target.definition }];
     });
-    // Of a view, `queryOnView` reads no more than this.
-    return [table.name, { scan: true, statistics: { definition: { ...table.definition, references } } }] as const;
+    return [table.name, readerWith({ ...table.definition, references })] as const;
   });
   const relations = Object.entries(policy.servedRelations).flatMap(([name, own]) => {
     const table = byServerName.get(name);
