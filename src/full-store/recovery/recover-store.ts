@@ -133,19 +133,17 @@ export async function recoverStore(options: RecoverOptions): Promise<RecoveredSt
   const onEntry = schedule?.startAfter(snapshotHead, loaded?.snapshotBytes ?? 0);
   const batches = readStoredBatches({ ...recovery, ...(onEntry && { onEntry }) }, firstRead, known);
   // Batches that retention does not keep need no history.
-  const lastAt =
-    firstKept <= snapshotHead + 1 ? undefined : await loadBatches(firstKept - 1, batches, engine, metadata, head);
+  const state = { engine, metadata, gaps };
+  const lastAt = firstKept <= snapshotHead + 1 ? undefined : await loadBatches(firstKept - 1, batches, state, head);
   const atStart = firstKept === snapshotHead + 1 ? loaded?.at : lastAt;
   const log = createLog(durableLog.lineage, { head: firstKept - 1, lastAt: atStart ?? -Infinity });
   const retained = new RetainedLog(log);
   const parts = createFullParts({
     settings,
-    engine,
+    ...state,
     log,
     retained,
-    metadata,
     pending,
-    gaps,
     createCommitter: (feed, retention, written) =>
       createCommitter({ log, retained, metadata, feed, retention, written }),
   });
@@ -208,8 +206,7 @@ async function replay(
 async function loadBatches(
   last: number,
   batches: AsyncGenerator<StoredBatch, void, undefined>,
-  engine: Engine,
-  metadata: StoredMetadata,
+  { engine, metadata, gaps }: Pick<FullParts, 'engine' | 'metadata' | 'gaps'>,
   head: number,
 ): Promise<number> {
   try {
@@ -220,6 +217,7 @@ async function loadBatches(
       const hashed = metadata.hash && withReplacedRows(engine, batch);
       loadBatch(engine, batch);
       metadata.recover(batch, head, hashed);
+      gaps.addBatch(batch);
       if (batch.offset < last) continue;
       engine.endTransaction();
       return batch.at;
