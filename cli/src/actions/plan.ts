@@ -30,11 +30,12 @@ export async function runPlan(
     throw new Failure(EXIT.unsafe, `going back is ${plan.goingBack}, and overlapping is ${plan.overlapping}`);
 }
 
-function planText({ problems, changes, goingBack, overlapping, tried }: ReleasePlan): string {
+function planText({ problems, warnings, changes, goingBack, overlapping, tried }: ReleasePlan): string {
   const lines = [
     changes.length === 0 ? 'This release changes no stored data.' : 'This release',
     ...changes.flatMap(changeLines),
     '',
+    ...warnings.map((warning) => `warning      ${warning}`),
     ...problems.map((problem) => `problem      ${problem}`),
     `tried        rows: ${tried.rows}, batches: ${tried.batches}, events: ${tried.events}`,
     ...(problems.length > 0 ? [] : [`going back   ${goingBack}`, `overlapping  ${overlapping}`]),

@@ -13,7 +13,7 @@ import { show } from '../../platform/errors.js';
 
 /**
  * What becomes of the release before. `safe`: it works, and loses nothing. `limited`: it works within the limit that
- * the `note` names, and is refused beyond it. `unsafe`: it is refused, or finds data gone.
+ * the `note` names. `unsafe`: it is refused, or finds data gone.
  */
 export type Safety = 'safe' | 'limited' | 'unsafe';
 

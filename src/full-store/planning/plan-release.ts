@@ -6,6 +6,9 @@ import { loadHistory, newestStoredSchema } from '../../features/encoding/log-his
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { forEachInSlices } from '../../features/erasure/history.js';
 import type { Projection } from '../../features/projections/definition/projection-types.js';
+import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
+import { effectChanges } from '../../features/schema-changes/effect-changes.js';
+import { nameWarnings } from '../../features/schema-changes/name-warnings.js';
 import {
   changeOf,
   releaseChanges,
@@ -25,9 +28,11 @@ import { RehearsalLog } from './rehearsal-log.js';
 export interface ReleasePlan {
   /** Why the release cannot open the log, or read a part of its past; empty if it can. */
   readonly problems: readonly string[];
+  /** Aliases and names in `drop` that look like mistakes. They do not count for the verdicts. */
+  readonly warnings: readonly string[];
   /** What it changes, compared with the release that has written the log last. */
   readonly changes: readonly ReleaseChange[];
-  /** The worst of the changes. */
+  /** The worst of the changes; `unsafe` if there are problems. */
   readonly goingBack: Safety;
   readonly overlapping: Safety;
   /** What was read under its definitions: the rows of the present state, and the batches with their events. */
@@ -89,6 +94,7 @@ class Rehearsal {
   /** The head before the rehearsal. */
   readonly #head: number;
   readonly #problems = new Set<string>();
+  readonly #warnings: string[] = [];
   readonly #changes: ReleaseChange[] = [];
   readonly #tried = { rows: 0, batches: 0, events: 0 };
 
@@ -103,11 +109,14 @@ class Rehearsal {
     for (const step of [() => this.#compare(), () => this.#open(), () => this.#readBatches()])
       await step().catch((error: unknown) => this.#note(error));
     const changes = this.#changes;
+    const verdict = (kind: 'goingBack' | 'overlapping'): Safety =>
+      this.#problems.size > 0 ? 'unsafe' : worstOf(changes.map((change) => change[kind]));
     return {
       problems: [...this.#problems],
+      warnings: this.#warnings,
       changes,
-      goingBack: worstOf(changes.map(({ goingBack }) => goingBack)),
-      overlapping: worstOf(changes.map(({ overlapping }) => overlapping)),
+      goingBack: verdict('goingBack'),
+      overlapping: verdict('overlapping'),
       tried: this.#tried,
     };
   }
@@ -118,7 +127,13 @@ class Rehearsal {
     const written = await newestStoredSchema(this.#log);
     if (written === undefined) return;
     const mapping = SchemaMapping.of(written, currentSchema(this.#settings));
-    this.#changes.push(...releaseChanges(mapping, releases!.storedCount));
+    this.#changes.push(
+      ...releaseChanges(mapping, releases!.storedCount),
+      ...constraintChanges(mapping, this.#settings),
+      ...effectChanges(releases!.of(), written.record?.release ?? 0),
+    );
+    const stored = releases!.forReader({ tables: [], events: undefined }).of().history;
+    this.#warnings.push(...nameWarnings(mapping, stored));
   }
 
   async #open(): Promise<void> {

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
-import { effects, event, planRelease, upgrade, valueProjection } from '../../../../src/index.js';
+import { effects, event, planRelease, projection, upgrade, valueProjection } from '../../../../src/index.js';
 import { sharedLog } from '../../../../src/log-shared.js';
 import { BlockMedium } from '../../../support/memory-block-store.js';
 import { emit, openRelease, put, releaseFolder, rowsWith, text, type Release } from '../../../support/releases.js';
@@ -38,7 +38,14 @@ const count = valueProjection({
 
 it('finds nothing for the same release, and says what it has tried', async () => {
   const tried = { rows: 2, batches: 2, events: 1 };
-  expect(await planOf({})).toEqual({ problems: [], changes: [], goingBack: 'safe', overlapping: 'safe', tried });
+  expect(await planOf({})).toEqual({
+    problems: [],
+    warnings: [],
+    changes: [],
+    goingBack: 'safe',
+    overlapping: 'safe',
+    tried,
+  });
 });
 
 it.each<[string, string, Release]>([
@@ -75,12 +82,81 @@ it.each<[string, string, Release]>([
   ],
 ])('says that a release %s, which is %s', async (description, safety, release) => {
   const changes = [{ description }];
-  expect(await planOf(release)).toMatchObject({ problems: [], changes, goingBack: safety, overlapping: safety });
+  expect(await planOf(release)).toMatchObject({
+    problems: [],
+    warnings: [],
+    changes,
+    goingBack: safety,
+    overlapping: safety,
+  });
 });
 
 it('says that a release builds a projection, which limits only an overlap', async () => {
   const changes = [{ description: 'builds the projection count' }];
   expect(await planOf({ projections: [count] })).toMatchObject({ changes, goingBack: 'safe', overlapping: 'limited' });
+});
+
+it('does not build a projection again whose earlier version had other fields', async () => {
+  const { run, log } = releaseFolder();
+  const withVersion = (version: number, shape: z.ZodRawShape, row: object) => {
+    const fold = (tx: { sums: { put(row: never): unknown } }) => void tx.sums.put({ id: 'x', ...row } as never);
+    const tables = { sums: rowsWith(shape) };
+    const sums = projection({ name: 'sums', version, sources: {}, events: first.events, tables, on: { Paid: fold } });
+    return { ...first, projections: [sums] };
+  };
+  const second = withVersion(2, { n: z.int() }, { n: 1 });
+  for (const release of [withVersion(1, {}, {}), second, second, second]) await run(release, emit('Paid', { sum: 1 }));
+  expect(await run(second, (store) => store.head)).toBe(5);
+  expect(await planRelease({ ...second, log })).toMatchObject({ changes: [], overlapping: 'safe' });
+});
+
+const toUser = (more?: object) => ({
+  references: { user: { fields: ['user'], to: () => first.tables.users, ...more } },
+});
+const withNotes = (shape: z.ZodRawShape, options: object, name = 'notes') => ({
+  tables: { ...first.tables, [name]: rowsWith(shape, options) },
+});
+const uniqueOn = (...on: string[]) => ({ indexes: { once: { on, unique: true, sparse: true } } });
+
+it.each<[string[], Release]>([
+  [['adds the reference posts.user'], withNotes({ user: z.string() }, toUser(), 'posts')],
+  [['adds the reference notes.user'], withNotes({ user: text }, toUser())],
+  [[], withNotes({ user: text }, toUser({ existing: 'report' }))],
+  [['adds the unique index users.once'], withUsers({ ...fields, team: text }, uniqueOn('team', 'name'))],
+  [[], withUsers({ ...fields, team: text }, uniqueOn('team'))],
+  [[], withNotes({ team: z.string() }, uniqueOn('team'), 'posts')],
+])('names the constraints that the older release can violate: %j', async (descriptions, release) => {
+  const { problems, changes } = await planOf(release);
+  const limited = changes.filter(({ goingBack }) => goingBack === 'limited');
+  expect([problems, limited.map(({ description }) => description)]).toEqual([[], descriptions]);
+});
+
+it('names an effect that a release lacks, also after going back', async () => {
+  const { run, log } = releaseFolder();
+  const second = { ...first, effects: [effects({ name: 'books', events: first.events, on: { Paid() {} } })] };
+  const changesOf = async (release: Release) => (await planRelease({ ...first, ...release, log })).changes;
+  const lacks = (goingBack: string) => ({ description: 'lacks the effect books', goingBack });
+  const patch = withUsers({ ...fields, team: text });
+  for (const release of [first, second]) await run(release, emit('Paid', { sum: 1 }));
+  expect(await changesOf(second)).toEqual([]);
+  expect(await changesOf(first)).toMatchObject([lacks('safe')]);
+  expect(await changesOf(patch)).toMatchObject([{}, lacks('limited')]);
+  await run(first, emit('Paid', { sum: 1 }));
+  expect(await changesOf(patch)).toMatchObject([{}, lacks('limited')]);
+  await run({ ...first, ...patch }, emit('Paid', { sum: 1 }));
+  expect(await changesOf(patch)).toEqual([]);
+});
+
+const withPhone = (shape: z.ZodRawShape, alias: string) =>
+  withUsers({ ...shape, phone: text }, { fields: { phone: { aliases: [alias] } } });
+
+it.each<[string, Release]>([
+  ['users.tell in `drop` matches nothing', { ...withUsers(withoutTel), drop: ['users.tell'] }],
+  ['the alias tell of users.phone matches nothing', withPhone(withoutTel, 'tell')],
+  ['the alias Payed of Settled matches nothing', { events: { Settled: event(Paid, { aliases: ['Payed'] }) } }],
+  ['the alias tel of users.phone is still defined', withPhone(fields, 'tel')],
+])('warns that %s', async (warning, release) => {
+  expect((await planOf(release)).warnings).toEqual([expect.stringContaining(warning)]);
 });
 
 const fail = () => {
@@ -94,7 +170,8 @@ it.each<[string, Release]>([
   ['in the unique index byName', withUsers(fields, { indexes: { byName: { on: ['name'], unique: true } } })],
   ['not this one', { upgrades: [upgrade({ name: 'u', from: first.tables, to: first.tables, run: fail })] }],
 ])('finds the problem "%s"', async (problem, release) => {
-  expect((await planOf(release)).problems).toEqual([expect.stringContaining(problem)]);
+  const problems = [expect.stringContaining(problem)];
+  expect(await planOf(release)).toMatchObject({ problems, goingBack: 'unsafe', overlapping: 'unsafe' });
 });
 
 it('finds a step that fails only on a row that no longer exists', async () => {

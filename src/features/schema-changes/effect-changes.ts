@@ -1,0 +1,30 @@
+import { findIdentity, type SchemaRecord } from '../../codecs/history/schema-history.js';
+import { changeOf, type ReleaseChange } from './release-changes.js';
+
+const WAITS = 'its deliveries wait for the newer release';
+const LOST = 'the events that this release emits are never delivered to it, not even by a release that has it';
+
+/**
+ * The handlers that the log gets deliveries for, and that a release lacks.
+ *
+ * @param last the release that has written the log last. It has marked events for the handlers of later ones.
+ */
+export function effectChanges({ history, release }: SchemaRecord, last: number): ReleaseChange[] {
+  const handlersIn = (from: number, to?: number) =>
+    history.releases
+      .slice(from, to)
+      .flatMap(({ handlers = [] }) => handlers)
+      .map(([effect, id]) => ({ effect, type: findIdentity(history.events, id) }));
+  const own = handlersIn(release, release + 1);
+  const newer = handlersIn(release + 1);
+  const changes = new Map<string, ReleaseChange>();
+  for (const { effect, type } of handlersIn(Math.max(0, last))) {
+    const isIn = (all: typeof own): boolean => all.some((one) => one.effect === effect && one.type === type);
+    if (type === undefined || type.dropped !== undefined || isIn(own)) continue;
+    const part = own.some((one) => one.effect === effect) ? `the handler for ${type.name} of ` : '';
+    const description = `lacks ${part}the effect ${effect}`;
+    if (!isIn(newer)) changes.set(description, changeOf(description, 'limited', LOST));
+    else if (!changes.has(description)) changes.set(description, changeOf(description, 'safe', WAITS));
+  }
+  return [...changes.values()];
+}
