@@ -252,7 +252,7 @@ export default defineConfig({
         testTimeout: 120_000,
       }),
       project('model', {
-        include: ['test/model/*.test.ts'],
+        include: ['test/model/**/*.test.ts'],
         testTimeout: 0, // each step of a program has a time limit
       }),
       project('differential', {

@@ -1,0 +1,61 @@
+// The move that decides on a stream, which can have events of types that the release lacks.
+import { decideOn, decider } from '../../../src/index.js';
+import { expectMatch, expectTrue } from '../harness/match.js';
+import { attemptAsync } from '../harness/outcome.js';
+import type { Dice } from './dice.js';
+import type { Identity } from './history.js';
+import type { Data } from './migration.js';
+import { typeOf } from './model.js';
+import type { Process, World } from './world.js';
+import { acknowledge, drawEvent, pickWriter } from './writes.js';
+
+/** The types in a stream that a process does not define, and that are not dropped. */
+function typesLacking(world: World, { bound }: Process, stream: string): Identity[] {
+  const unknown = world.model.stream(stream).filter(({ event }) => typeOf(bound, event) === undefined);
+  const all = new Set(bound.identity.named.values());
+  return [...all].filter(({ ids }) => unknown.some(({ event }) => ids.includes(event.type)));
+}
+
+function checkWarnings(process: Process, stream: string, lacking: readonly Identity[]): void {
+  const warnings = process.errors.splice(0).map(String);
+  const news = lacking.map(({ ids }) => `${ids[0]} in ${stream}`).filter((one) => !process.skipped.has(one));
+  const isFirst = news.length > 0 && process.skipped.size === 0;
+  expectTrue('`decideOn` skips events without a warning', !isFirst || warnings.length > 0, news);
+  expectTrue('`decideOn` warns too often', warnings.length <= news.length, warnings);
+  for (const one of news) process.skipped.add(one);
+}
+
+export async function decide(world: World, dice: Dice): Promise<void> {
+  const process = pickWriter(world, dice);
+  const event = process && drawEvent(world, process, dice);
+  if (process === undefined || event === undefined) return;
+  const { type, data, stream, emitted } = event;
+  let seen: Data[] = [];
+  const rules = decider({
+    initialState: (): Data[] => [],
+    evolve: (events: Data[], next: any) => [...events, { type: next.type, data: next.data }],
+    decide(_: null, events: Data[]) {
+      seen = events;
+      return { type, data };
+    },
+  });
+  world.trace.push(`release ${process.release.number} decides on ${stream}, and emits ${type}`);
+  const expect = world.model.stream(stream).length;
+  const body = (tx: any) => Promise.resolve(void decideOn(tx, stream, rules as never, null as never, { expect }));
+  const outcome = await attemptAsync(() => process.store.transactAsync(body, { meta: { actor: 'decider' } }));
+
+  const lacking = typesLacking(world, process, stream);
+  const hasNewer = lacking.some(({ since }) => since !== undefined && since > process.release.number);
+  const mayHaveNewer = hasNewer || lacking.some(({ since }) => since === undefined);
+  // It can warn of one type before it fails on another.
+  if (outcome.code !== undefined && lacking.length > 0 && process.errors.splice(0).length > 0)
+    process.skipped.add('a type');
+  if (outcome.code === 'SchemaIncompatible' && mayHaveNewer) return world.noteRefusal('a decision is refused');
+  if (world.isRefused('`decideOn`', process, outcome)) return world.noteRefusal('a read is refused: a decision');
+  expectTrue('`decideOn` decides without the events of a newer type', !hasNewer, stream);
+  const expected = world.model.events(process.bound, stream).map((one) => ({ type: one.type, data: one.data }));
+  expectMatch('the events that `decideOn` folds', seen, expected);
+  checkWarnings(process, stream, lacking);
+  acknowledge(world, process, outcome.value, [], [emitted]);
+  world.effects.push(lacking.length > 0 ? 'decide without some events' : 'decide');
+}

@@ -1,0 +1,88 @@
+// The moves that start and stop releases.
+import { attemptAsync } from '../harness/outcome.js';
+import { changes } from './changes.js';
+import { describe, dropListOf, type Release } from './definitions.js';
+import type { Dice } from './dice.js';
+import { Draft } from './draft.js';
+import type { Process, World } from './world.js';
+
+/** A change that waits for the next deployment. */
+export interface Planned {
+  readonly name: string;
+  readonly dice: Dice;
+}
+
+/** Starts a release in place of the running ones, or beside one of them. */
+async function start(world: World, dice: Dice, release: Release, made: readonly string[] = []): Promise<boolean> {
+  const previous = world.writers[0]?.release ?? world.newest;
+  const overlaps = world.setup.log !== 'folder' && dice.chance('overlaps', 60);
+  if (!overlaps) await world.closeAll();
+  if (world.running.length > 1) await world.close(world.running.at(-1)!);
+  const hasOpened = await world.open(release, made);
+  if (new Set(world.running.map((process) => process.release)).size > 1) world.effects.push('run two releases');
+  // After a refusal, the checks that follow show that nothing has changed.
+  if (world.running.length === 0) await world.open(previous);
+  return hasOpened;
+}
+
+/** Finds the release that has these definitions, unless they drop something that it does not. */
+function equalRelease(world: World, { root }: Draft): Release | undefined {
+  const drops = dropListOf(root);
+  const equal = world.releases.filter((release) => describe(release.root) === describe(root));
+  return equal.find((release) => drops.every((name) => dropListOf(release.root).includes(name)));
+}
+
+export async function deploy(world: World, dice: Dice, planned: readonly Planned[]): Promise<void> {
+  const draft = new Draft(world.newest.root);
+  const made = [];
+  for (const { name, dice: own } of planned) {
+    const changed = changes[name]!(draft, own);
+    if (changed === undefined) continue;
+    draft.mark(changed);
+    made.push(name);
+  }
+  const known = equalRelease(world, draft);
+  if (known !== undefined) return void (await start(world, dice, known));
+  const release = { number: world.newest.number + 1, root: draft.root };
+  const before = world.newest.root.fields.map(describe);
+  const lines = draft.root.fields.map(describe).filter((line) => !before.includes(line));
+  world.trace.push(`release ${release.number}: ${made.join(', ')}; drop [${dropListOf(draft.root).join(', ')}]`);
+  world.trace.push(...lines.map((line) => `  ${line}`));
+  await start(world, dice, release, made);
+}
+
+export async function goBack(world: World, dice: Dice): Promise<void> {
+  const older = world.releases.slice(0, -1);
+  const release = dice.chance('by one', 50) ? older.at(-1) : dice.pick(older, ({ number }) => number);
+  if (release !== undefined && (await start(world, dice, release))) world.effects.push('go back');
+}
+
+export async function goForward(world: World, dice: Dice): Promise<void> {
+  const wasBack = world.running.some(({ release }) => release !== world.newest);
+  if ((await start(world, dice, world.newest)) && wasBack) world.effects.push('go forward');
+}
+
+export async function stopOne(world: World): Promise<void> {
+  if (world.running.length < 2) return;
+  await world.close(world.running[0]!);
+  world.effects.push('stop one of two');
+}
+
+/** No snapshot can have rows of several versions of a table that the release does not define. */
+function hasMixedHiddenTable({ model }: World, { bound }: Process): boolean {
+  const writes = model.batches.flatMap((batch) => batch.writes);
+  const hidden = [...bound.identity.named.values()].filter((one) => !bound.fields.some((own) => own.identity === one));
+  return hidden.some(({ ids, steps }) => steps.length > 0 && writes.some(({ table }) => ids.includes(table)));
+}
+
+export async function saveSnapshot(world: World, dice: Dice): Promise<void> {
+  const process = dice.pick(world.writers, ({ release }) => release.number);
+  if (process === undefined || !world.savesSnapshots) return;
+  world.trace.push(`release ${process.release.number} saves a snapshot`);
+  const outcome = await attemptAsync(() => process.store.saveSnapshot());
+  if (outcome.code === 'SchemaIncompatible' && hasMixedHiddenTable(world, process))
+    return world.noteRefusal('a snapshot is refused');
+  if (world.isRefused('a snapshot', process, outcome)) return;
+  world.model.noteWriter(process.bound);
+  world.effects.push('save a snapshot');
+}

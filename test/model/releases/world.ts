@@ -1,0 +1,178 @@
+// The processes of one run of a life, beside the model.
+import { openStore } from '../../../src/index.js';
+import { expectMatch, expectTrue, Mismatch } from '../harness/match.js';
+import { attemptAsync, until, type Outcome } from '../harness/outcome.js';
+import { firstRelease, type Release } from './definitions.js';
+import { afterOpening, emptyHistory, hasLost, Undecided, type Bound } from './history.js';
+import { Model } from './model.js';
+import { optionsOf } from './options.js';
+import { siteOf, type Setup, type Site } from './site.js';
+
+export interface Process {
+  readonly release: Release;
+  readonly store: any;
+  /** What `onError` has got, and the test has not looked at yet. */
+  readonly errors: any[];
+  /** The event types and streams for which `decideOn` has skipped events. */
+  readonly skipped: Set<string>;
+  bound: Bound;
+  /** Whether another release has dropped or merged something that it defines. */
+  hasLostNames: boolean;
+  /** Whether it has run beside another release. */
+  hasOverlapped: boolean;
+}
+
+export class World {
+  readonly model = new Model();
+  readonly site: Site;
+  history = emptyHistory();
+  /** The releases that are recorded, oldest first. */
+  readonly releases: Release[] = [];
+  readonly running: Process[] = [];
+  /** What has happened, for the report of a failure. */
+  readonly trace: string[] = [];
+  /** The kinds of change and move that have made a difference. */
+  readonly effects: string[] = [];
+  /** The steps at which the store has used its freedom to refuse. */
+  readonly refusals: string[] = [];
+  readonly closingHooks: ((process: Process) => void)[] = [];
+  now = 1_000_000;
+  readonly #previews = new Map<Release, Bound>();
+
+  constructor(
+    readonly setup: Setup,
+    readonly savesSnapshots: boolean,
+  ) {
+    this.site = siteOf(setup);
+  }
+
+  get newest(): Release {
+    return this.releases.at(-1) ?? firstRelease();
+  }
+
+  get writers(): Process[] {
+    return this.running.filter(({ store }) => this.setup.log !== 'one writer' || store.role === 'writer');
+  }
+
+  /** What the names of a release would stand for if it opened the log now. Undefined if the rules do not say. */
+  preview(release: Release): Bound | undefined {
+    try {
+      if (!this.#previews.has(release)) this.#previews.set(release, afterOpening(this.history, release).bound);
+    } catch (error) {
+      if (!(error instanceof Undecided)) throw error;
+    }
+    return this.#previews.get(release);
+  }
+
+  noteRefusal(what: string): void {
+    this.trace.push(`  ${what}`);
+    this.refusals.push(what);
+    this.effects.push(what.split(':')[0]!);
+  }
+
+  /** Returns whether the release runs. */
+  async open(release: Release, changes: readonly string[] = []): Promise<boolean> {
+    const bound = this.preview(release);
+    if (bound === undefined) return false;
+    this.trace.push(`open release ${release.number}`);
+    const errors: unknown[] = [];
+    const outcome = await attemptAsync(() => openStore(this.#optionsOf(release, errors) as never));
+    if (outcome.code !== undefined) {
+      const mayMerge = changes.includes('add or merge two event types');
+      const reason = this.model.reasonToRefuse(bound) ?? (mayMerge ? 'a merge' : undefined);
+      expectTrue('a release is refused', reason !== undefined && outcome.code === 'SchemaIncompatible', outcome);
+      this.noteRefusal(`a release is refused: for ${reason}`);
+      return false;
+    }
+    this.#record(release, changes);
+    const flags = { hasLostNames: false, hasOverlapped: false };
+    this.running.push({ release, store: outcome.value, errors, skipped: new Set(), bound, ...flags });
+    if (this.running.some((other) => other.release !== release))
+      for (const process of this.running) process.hasOverlapped = true;
+    await this.settle();
+    return true;
+  }
+
+  #optionsOf(release: Release, errors: unknown[]): object {
+    const { mirror, streamsAsState, keepsLittle } = this.setup;
+    return {
+      ...optionsOf(release, mirror),
+      ...(streamsAsState && { streamsAsState }),
+      ...(keepsLittle && { keep: { batches: 3 } }),
+      retain: 'all',
+      log: this.site.log(),
+      clock: () => this.now,
+      onError: (error: unknown) => errors.push(error),
+    };
+  }
+
+  async close(process: Process): Promise<void> {
+    this.trace.push(`close release ${process.release.number}`);
+    for (const hook of this.closingHooks) hook(process);
+    this.running.splice(this.running.indexOf(process), 1);
+    await process.store.close();
+  }
+
+  /** Closes the followers first, so that none of them takes over. */
+  async closeAll(): Promise<void> {
+    for (const process of this.running.toReversed()) await this.close(process);
+  }
+
+  mayStop(process: Process): boolean {
+    return process.hasLostNames || this.model.reasonToRefuse(process.bound) !== undefined;
+  }
+
+  /** Whether a call has failed, which it may only do where the rules allow it. */
+  isRefused(subject: string, process: Process, outcome: Outcome): boolean {
+    if (outcome.code === undefined) return false;
+    const isAllowed = ['SchemaIncompatible', 'StoreClosed'].includes(outcome.code) && this.mayStop(process);
+    expectTrue(`${subject} fails with ${outcome.code}`, isAllowed, outcome.message);
+    return true;
+  }
+
+  /** Waits until each process has read the log or has stopped. */
+  async settle(): Promise<void> {
+    await until('a follower takes over', () => this.writers.length > 0 || this.running.every(hasFailed));
+    for (const process of this.writers.toReversed()) this.adoptBatches(process);
+    for (const process of this.running.slice()) {
+      process.hasLostNames ||= hasLost(process.bound, this.history.root);
+      const bound = this.preview(process.release);
+      if (bound !== undefined) process.bound = bound;
+      if (bound !== undefined && (await this.#follows(process))) continue;
+      await this.close(process);
+      return this.settle();
+    }
+    for (const process of this.writers) this.adoptBatches(process);
+    for (const { store } of this.writers) expectMatch('the head', store.head, this.model.head);
+  }
+
+  #record(release: Release, changes: readonly string[]): void {
+    this.history = afterOpening(this.history, release).history;
+    this.#previews.clear();
+    if (this.releases.includes(release)) return;
+    this.releases.push(release);
+    this.effects.push(...changes);
+  }
+
+  async #follows(process: Process): Promise<boolean> {
+    const outcome = await attemptAsync(() => (this.setup.log === 'folder' ? undefined : process.store.sync()));
+    const error = process.errors.splice(0).find(({ code }) => code !== 'ProjectionStale' || !process.hasOverlapped);
+    if (error === undefined && outcome.code === undefined) return true;
+    if (error?.code !== 'SchemaIncompatible' || !this.mayStop(process))
+      throw new Mismatch(`a process reports ${error?.code ?? outcome.code}`, String(error ?? outcome));
+    this.noteRefusal(`a process stops: release ${process.release.number}`);
+    return false;
+  }
+
+  /** A store writes a batch of its own when it builds a projection, or starts to keep streams as state. */
+  adoptBatches({ store, bound }: Process, upTo: number = store.head): void {
+    const hasOwnBatches = this.setup.mirror !== 'none' || this.setup.streamsAsState;
+    const head = hasOwnBatches ? upTo : 0;
+    while (this.model.head < head) {
+      this.model.batches.push({ at: this.now, meta: {}, writes: [], events: [] });
+      this.model.noteWriter(bound);
+    }
+  }
+}
+
+const hasFailed = ({ errors }: Process) => errors.some(({ code }) => code === 'SchemaIncompatible');
