@@ -164,11 +164,12 @@ class Converters {
     return true;
   }
 
-  /** False also for a field that a hotfix of an older version has added, which the step could not know. */
+  /** False also for a dropped field, and for one that a hotfix has added: the step could not know of them. */
   #isForeign(field: Identity | undefined): boolean {
     const { version, identity } = this.#reader;
     const since = identity?.versions.find((one) => one.version === version)?.since ?? Infinity;
-    return field === undefined || (field.version < version && (field.last ?? -1) < since);
+    if (field === undefined) return true;
+    return field.dropped === undefined && field.version < version && (field.last ?? -1) < since;
   }
 
   /** Prefers a branch that has the value as it is, and then the one that lacks the fewest of its fields. */

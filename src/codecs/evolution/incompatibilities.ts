@@ -70,7 +70,9 @@ function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSc
   const writer = mapping.asWritten(written);
   const reader = mapping.asDefined(now);
   // So are rows that a later definition has written, and those whose type does not say what they have.
-  const isCheckedByRow = writer.release >= reader.release || hasUnknownField(written.row);
+  // Going back to before a drop uses the name again, often without a value.
+  const reusesName = [writer, reader].some(({ ids }) => Object.keys(ids).length > 0);
+  const isCheckedByRow = writer.release >= reader.release || hasUnknownField(written.row) || reusesName;
   if (isCheckedByRow && (now as CurrentTableSchema).isDerived !== true) return [];
   return typeFaults({ writer, reader }, 'primaryKey' in now ? 'row' : 'data');
 }

@@ -8,6 +8,6 @@ export function isUnchanged(writer: PlacedDefinition, reader: PlacedDefinition):
     writer.identity === reader.identity &&
     isSameShape(writer.row, reader.row) &&
     JSON.stringify(writer.ids) === JSON.stringify(reader.ids) &&
-    writer.optionalWithDefault.every((position) => writer.omitsOnPurpose(position))
+    [writer, reader].every((side) => side.optionalWithDefault.every((position) => side.omitsOnPurpose(position)))
   );
 }

@@ -3,7 +3,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
 import { PlacedDefinition } from '../history/placed-definition.js';
-import type { RootIdentity } from '../history/schema-history.js';
+import type { Identity, RootIdentity } from '../history/schema-history.js';
 import { cloneData, isPlainObject } from '../values/plain-data.js';
 import { TraversalLimits } from '../values/traversal-limits.js';
 import type { CurrentRowSchema } from './current-schema.js';
@@ -30,7 +30,7 @@ export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: 
   const steps = now.upcasts.slice(writer.version - 1).map((step, i) => {
     const version = writer.version + i;
     const source = i === 0 ? writer : resultOf(identity, version);
-    const input = source === undefined ? asStored : stepInput(mapping.history, source);
+    const input = source === undefined ? asStored : stepInput(mapping.history, source, i === 0);
     return { run: guarded(step, `${now.name} to version ${version + 1}`), input };
   });
   const finish = finisher(resultOf(identity, now.version)!, reader, now);
@@ -71,7 +71,10 @@ function resultOf(identity: RootIdentity | undefined, version: number): PlacedDe
 function finisher(result: PlacedDefinition, reader: PlacedDefinition, { name, normalize }: CurrentRowSchema) {
   const first = toIds(result);
   const isOnlyDefinition = result.release === reader.identity?.definitions.at(-1)?.[1];
-  const isAsDefined = isOnlyDefinition && isUnchanged(result, reader) && !reader.hasFieldHistory;
+  const hasDrops = (fields: Identity['fields'] = []): boolean =>
+    fields.some((field) => field.dropped !== undefined || hasDrops(field.fields));
+  const isAsDefined =
+    isOnlyDefinition && isUnchanged(result, reader) && !reader.hasFieldHistory && !hasDrops(reader.identity?.fields);
   const [strict, keeping] = [fromIds(reader, { refusesForeignFields: true }), fromIds(reader)];
   return ({ row, unknown }: ConvertedRow): ConvertedRow => {
     try {

@@ -17,8 +17,16 @@ export function asStored({ row, unknown }: ConvertedRow): StepInput {
   return { row: cloneData(row), unknown };
 }
 
-/** Returns a function that shows a row as the last definition of its version does. */
-export function stepInput(history: SchemaHistory, source: PlacedDefinition): (stored: ConvertedRow) => StepInput {
+/**
+ * Returns a function that shows a row as the last definition of its version does.
+ *
+ * @param isStored false for the result of a step, which can have the fields of any definition of its version
+ */
+export function stepInput(
+  history: SchemaHistory,
+  source: PlacedDefinition,
+  isStored: boolean,
+): (stored: ConvertedRow) => StepInput {
   const { identity, version } = source;
   const versions = identity?.versions ?? [];
   const found = versions.find((one) => one.version === version);
@@ -26,7 +34,7 @@ export function stepInput(history: SchemaHistory, source: PlacedDefinition): (st
   // A release can move a field by a step and drop it. Later drops must not change what the step has computed.
   const [next] = versions.filter((one) => one.version > version).sort((a, b) => a.since - b.since);
   const [first, second] = [toIds(source), fromIds(last, { dropsBefore: next?.since ?? Infinity, isLenient: true })];
-  const isAsShown = isUnchanged(source, last) && !last.hasFieldHistory;
+  const isAsShown = isStored && isUnchanged(source, last) && !last.hasFieldHistory;
   // The step may have been written for a version of memoir that gave it all stored fields.
   const isOlderThanRecord = history.releases.slice(0, next?.since).every(({ isInferred }) => isInferred);
   const others = isOlderThanRecord ? [...source.root.fields.keys()].filter((name) => !last.root.fields.has(name)) : [];

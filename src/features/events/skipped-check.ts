@@ -19,8 +19,8 @@ export function skippedCheck({ releases, skippedEvents, onError }: SkippedCheckS
     if (releases === undefined) return;
     for (const id of skippedEvents.typesIn(stream, from)) {
       const type = findIdentity(releases.of().history.events, id);
-      if (type?.dropped !== undefined || reported.has(id)) continue;
       const event = type?.name ?? id;
+      if (type?.dropped !== undefined || reported.has(event)) continue;
       const reason = `the stream ${show(stream)} has events of the type ${event}, which this release does not define`;
       if (type !== undefined && releases.isNewer(type)) {
         const message =
@@ -33,7 +33,7 @@ export function skippedCheck({ releases, skippedEvents, onError }: SkippedCheckS
           reason: 'ReleaseTooOld',
         });
       }
-      reported.add(id);
+      reported.add(event);
       const advice = 'Define it, give its name as an alias, or name it in `drop`';
       const message = `${reason}, so decisions are made without them. ${advice}`;
       // Not within the transaction, where `onError` could not use the store.

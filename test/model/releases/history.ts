@@ -103,6 +103,16 @@ export function hasLost(then: Bound, parent: Identity): boolean {
   });
 }
 
+/** Whether an optional field that `then` has defined has got a default since. */
+export function hasNewDefault(then: Bound, parent: Identity): boolean {
+  return then.fields.some((field) => {
+    const present = parent.named.get(field.definition.name);
+    if (present === undefined) return false;
+    const isNew = present.defaults.has(field.version) && !field.identity.defaults.has(field.version);
+    return (isNew && field.definition.isOptional) || hasNewDefault(field, present);
+  });
+}
+
 /** A step is written for the fields that there were. Nothing says what it does with their successors. */
 function checkSteps(first: Bound, now: Bound): void {
   for (const [i, owner] of now.fields.entries()) {
@@ -122,6 +132,8 @@ export function afterOpening(before: History, release: Release): { history: Hist
   const first = history.recorded.get(release.number);
   const bound = bind(release.root, history.root, release.number, 1, first === undefined);
   if (first === undefined) {
+    if (before.recorded.size === 1 && hasNewDefault(before.recorded.get(1)!, history.root))
+      throw new Undecided('the files of the first release do not say whether it had this default');
     bound.fields.forEach(recordSteps);
     applyDrops(bound);
     history.recorded.set(release.number, bound);

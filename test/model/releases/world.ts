@@ -3,7 +3,7 @@ import { openStore } from '../../../src/index.js';
 import { expectMatch, expectTrue, Mismatch } from '../harness/match.js';
 import { attemptAsync, until, type Outcome } from '../harness/outcome.js';
 import { firstRelease, type Release } from './definitions.js';
-import { afterOpening, emptyHistory, hasLost, Undecided, type Bound } from './history.js';
+import { afterOpening, emptyHistory, hasLost, hasNewDefault, Undecided, type Bound } from './history.js';
 import { Model } from './model.js';
 import { optionsOf } from './options.js';
 import { siteOf, type Setup, type Site } from './site.js';
@@ -136,7 +136,8 @@ export class World {
     for (const process of this.writers.toReversed()) this.adoptBatches(process);
     for (const process of this.running.slice()) {
       process.hasLostNames ||= hasLost(process.bound, this.history.root);
-      const bound = this.preview(process.release);
+      // A process shows new defaults when it is restarted.
+      const bound = hasNewDefault(process.bound, this.history.root) ? undefined : this.preview(process.release);
       if (bound !== undefined) process.bound = bound;
       if (bound !== undefined && (await this.#follows(process))) continue;
       await this.close(process);
