@@ -1,6 +1,5 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { equalPlain } from '../../codecs/values/equality.js';
-import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
+import { equalRows, keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { rowId } from '../../log/streams/net-changes.js';
 import type { Engine } from '../../projections/tables/engine.js';
@@ -69,7 +68,7 @@ export function changesOfBody(related: RelatedTables, changes: AnyBatch['changes
   };
   return changes
     .map((change) => ({ ...change, before: asFound(change) }))
-    .filter(({ before, after }) => !equalPlain(before, after));
+    .filter(({ before, after }) => !equalRows(before, after));
 }
 
 function referencedId(reference: TableReference, row: Row): string | undefined {

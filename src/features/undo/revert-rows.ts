@@ -1,10 +1,9 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
-import { equalPlain } from '../../codecs/values/equality.js';
 import { cloneData, freezePlain } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
-import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
+import { equalRows, keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import type { AnyChange } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { TableState } from '../../projections/tables/table-state.js';
@@ -46,7 +45,7 @@ export function revertRows(
   });
   const different = rows.filter(({ table, key, after }) => {
     const row = table.rowByKey(key);
-    return !equalPlain(row, after) && (row !== undefined || !isExpired(table, after, tx.at));
+    return !equalRows(row, after) && (row !== undefined || !isExpired(table, after, tx.at));
   });
   const missing = different.filter(({ table, key }) => table.rowByKey(key) === undefined);
   const expiredWith = deletedByExpiry(parts, missing);

@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { Key } from '../../codecs/keys/key.js';
-import { equalPlain } from '../../codecs/values/equality.js';
+import { equalRows } from '../../codecs/values/unknown-fields.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
 import { checkStack } from '../../platform/stack-guard.js';
@@ -168,7 +168,7 @@ export class Engine {
       const after = table.rows.at(slot);
       // A single write always changes something.
       const isFirst = rollbackLog.previousAt(position) < 0;
-      if (isFirst ? before !== after : !equalPlain(before, after)) changes.push(make(table, before, after));
+      if (isFirst ? before !== after : !equalRows(before, after)) changes.push(make(table, before, after));
     }
     return changes;
   }
