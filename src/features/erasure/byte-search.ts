@@ -83,10 +83,12 @@ export function entrySearch(today: CurrentSchema): (entry: Entry, search: ByteSe
 function hasTextKeys(mapping: SchemaMapping): boolean {
   return mapping.written.tables.every((table) => {
     const now = mapping.tableOf(table.name);
-    if (now === undefined) return true;
+    if (now === undefined && !mapping.isDropped('tables', table.name)) return true;
     const writer = mapping.asWritten(table);
-    const reader = mapping.asDefined(now);
     const isText = ({ definitions }: Position): boolean => definitions.every(({ shape }) => shape.kind === 'string');
+    // The rows of a dropped table are erased with those of a later one of that name.
+    if (now === undefined) return table.primaryKey.every((name) => isText(writer.root.fields.get(name)!));
+    const reader = mapping.asDefined(now);
     const keys = now.primaryKey.map((name) => reader.root.fields.get(name)!).filter(isText);
     const stored = [...writer.root.fields.values()].filter(isText).map((position) => writer.idAt(position));
     return keys.every((key) => reader.idsAt(key).some((id) => stored.includes(id)));

@@ -1,3 +1,4 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { EventDefinition } from '../events/event.js';
 import type { AnyEvent, Meta } from '../../log/batch.js';
 import type { ErasureParts } from './erasure-parts.js';
@@ -7,6 +8,7 @@ import { DeclaredFields } from './declared-fields.js';
 import type { ErasurePlan, OldText } from './erasure-plan.js';
 import type { Findings } from './findings.js';
 import { fixedTextsOf, WITHOUT_CODEC, type FixedTexts } from './fixed-texts.js';
+import { withoutHiddenTexts } from './hidden-texts.js';
 import type { RowPatches } from './row-patches.js';
 import { TextReplacer } from './text-replacer.js';
 import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
@@ -77,9 +79,11 @@ export class DataScrubber {
   }
 
   /** The fields that the definition of a stored event type declares as personal, under their stored names. */
-  personalFields({ name, namesOf }: StoredEventType): readonly string[] {
+  personalFields({ name, namesOf, droppedAs }: StoredEventType): readonly string[] {
     const rules = (name === undefined ? undefined : this.#events.get(name)?.personal) ?? [];
-    return rules.flatMap(({ fields }) => [...fields.keys()]).flatMap(namesOf);
+    return rules
+      .flatMap(({ fields }) => [...fields.keys()])
+      .flatMap((field) => [...namesOf(field), ...droppedAs(field)]);
   }
 
   /** An event that was in a stream with an old text in its name is in no stream. @throws `SchemaIncompatible` */
@@ -93,9 +97,9 @@ export class DataScrubber {
     const data =
       definition?.personal === undefined
         ? this.#searched(event.data, fixed, context, place)
-        : this.#unsearched(this.#declared.event(event, definition, stored, origin), fixed, place);
+        : this.#unsearched(this.#withoutDeclared(event, definition, stored, origin), fixed, place);
     if (data !== event.data && stored.hasForeignSteps) throw foreignStepsError(type, offset);
-    if (data !== event.data) this.check?.event(type, event.data, data);
+    if (data !== event.data && stored.hasDropped !== true) this.check?.event(type, event.data, data);
     if (this.isGone(stream, { ...place, place: 'stream' }))
       return { ...event, data, stream: undefined, position: undefined };
     return data === event.data ? event : { ...event, data };
@@ -112,6 +116,13 @@ export class DataScrubber {
     const exact = this.#unsearched(declared, WITHOUT_CODEC, place);
     const searched = this.#searched(others, WITHOUT_CODEC, isOwn || [meta], place);
     return exact === declared && searched === others ? masked : { ...exact, ...searched };
+  }
+
+  /** A declaration cannot name the fields that the definition lacks, so these are searched. */
+  #withoutDeclared(event: AnyEvent, definition: EventDefinition, stored: StoredEventType, origin: Origin): Row {
+    const masked = this.#declared.event(event, definition, stored, origin);
+    const toPresent = (data: Row): Row => stored.toPresent(data, origin);
+    return withoutHiddenTexts(masked, this.everywhere, stored.fixed ?? WITHOUT_CODEC, toPresent);
   }
 
   /** @param context true if the data are about the erased row; otherwise, what may show that they are */

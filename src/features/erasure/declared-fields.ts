@@ -77,7 +77,8 @@ export class DeclaredFields {
         .filter((name) => equalPlain(data[name], getOwn(present, field)))
         .slice(0, 1);
     };
-    const masked = withFields(data, fields, shape, namesOf);
+    const erased = fields.map(([name]) => name);
+    const masked = withFields(stored.withoutDropped(data, erased), fields, shape, namesOf);
     if (stored.isMigrated && !equalPlain(stored.toPresent(masked, origin), withFields(present, fields, shape)))
       throw migrationError(type, origin.offset);
     return masked;

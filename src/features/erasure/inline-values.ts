@@ -8,6 +8,7 @@ import {
   withUnknownValues,
   type UnknownValue,
 } from '../../codecs/evolution/unknown-values.js';
+import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
 
 const PREFIX = '\0';
 
@@ -17,6 +18,12 @@ export function inlineName(id: string): string {
 
 export function isInlineName(name: string): boolean {
   return name.startsWith(PREFIX);
+}
+
+/** A row with all its unknown values: its own inline, and the others in their objects. */
+export function withInline(row: Row): Row {
+  const own = unknownValuesOf(row).filter(({ path, value }) => path.length === 0 && !isOmitted(value));
+  return { ...withUnknownFields(row), ...Object.fromEntries(own.map(({ id, value }) => [inlineName(id), value])) };
 }
 
 /** An object with inline values, as the object without them and these values. */

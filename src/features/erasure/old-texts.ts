@@ -75,12 +75,17 @@ export class OldTexts {
     for (const row of this.#versionsIn(batch, true)) this.addRow(row);
   }
 
-  addWritten({ key, row, literals }: WrittenRow): void {
-    if (this.#isErased(key)) this.addRow(row, literals);
+  addWritten(written: WrittenRow): void {
+    if (this.#isErased(written.key)) this.addRow(this.#erasedPartOf(written), written.literals);
   }
 
-  compareWritten({ key, row }: WrittenRow): void {
-    this.#compare(row, key);
+  compareWritten(written: WrittenRow): void {
+    this.#compare(this.#erasedPartOf(written), written.key);
+  }
+
+  #erasedPartOf({ row, valuesOf }: WrittenRow): Row {
+    const { fields } = this.#erased;
+    return fields === undefined ? row : Object.fromEntries(Object.keys(fields).map((name) => [name, valuesOf(name)]));
   }
 
   /** @param literals those of the type that the row was written with */

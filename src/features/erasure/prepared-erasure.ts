@@ -174,8 +174,8 @@ async function collectTexts(request: ErasureRequest, history: History): Promise<
   const texts = new OldTexts(request);
   texts.addRow(history.row(table.name, key));
   await history.forEachBatch((batch) => texts.addBatch(batch), rowSearch([request]));
-  // Fields that are not defined any more go with the row.
-  const hasOthers = request.fields === undefined && history.hasOtherDefinitions;
+  // Converted rows lack what was dropped or migrated away.
+  const hasOthers = history.hasOtherDefinitions;
   if (hasOthers) await history.forEachWrittenRow(table.name, (row) => texts.addWritten(row), rowSearch([request]));
   const { compared } = texts;
   if (compared.length === 0) return texts;

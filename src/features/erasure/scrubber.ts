@@ -125,6 +125,7 @@ export class Scrubber {
   row(stored: string, key: unknown, row: Row, offset: number, names = SAME_NAMES): Row | undefined {
     const table = names.table(stored);
     if (table === undefined) {
+      if (names.isDroppedAs(stored, this.#plan.patches[0].table) && this.#isErasedKey(key)) return undefined;
       if (this.#data.everywhere.isIn(withUnknownFields(row))) this.findings.addRemaining(stored, key);
       return row;
     }
@@ -132,7 +133,8 @@ export class Scrubber {
     for (const patch of offset < this.last ? this.patches.at(table.name, key, offset) : [])
       scrubbed = scrubbed && patch.fields && this.#patched(scrubbed, patch, table);
     scrubbed &&= this.#withoutTexts({ table, key, row: scrubbed }, offset, names);
-    if (scrubbed !== undefined && scrubbed !== row) this.#data.check?.row(table.name, row, scrubbed);
+    if (scrubbed !== undefined && scrubbed !== row && table.hasDropped !== true)
+      this.#data.check?.row(table.name, row, scrubbed);
     return scrubbed;
   }
 
@@ -143,12 +145,19 @@ export class Scrubber {
   }
 
   /** In the erased row, old texts also go from the fields that are not defined: no caller could name those. */
-  #patched(row: Row, patch: RowPatch, { name, namesOf, removed, fixed }: StoredTable): Row {
+  #patched(row: Row, patch: RowPatch, table: StoredTable): Row {
+    const { name, namesOf, droppedAs, withoutDropped, removed, fixed } = table;
     const { everywhere } = this.#data;
     const isErasedRow = patch === this.patches.all[0];
-    const replaced = patch.where === undefined ? patch.fields!.flatMap(([field]) => namesOf(field)) : [];
+    const erased = patch.where === undefined ? patch.fields!.map(([field]) => field) : [];
+    const replaced = [...erased.flatMap(namesOf), ...erased.flatMap(droppedAs)];
     const object = (inlined: Row): Row => {
-      const patched = patchedRow(inlined, patch, this.#tables.get(name)?.definition.shape, namesOf);
+      const patched = patchedRow(
+        withoutDropped(inlined, erased),
+        patch,
+        this.#tables.get(name)?.definition.shape,
+        namesOf,
+      );
       const isUndefined = (field: string): boolean => isInlineName(field) || removed.includes(field);
       const others = isErasedRow
         ? Object.keys(patched).filter((one) => isUndefined(one) && !replaced.includes(one))
@@ -191,11 +200,16 @@ export class Scrubber {
     return row;
   }
 
+  #isErasedKey(key: unknown): boolean {
+    const [erased] = this.#plan.patches;
+    return keyId(erased.table, key) === keyId(erased.table, erased.key);
+  }
+
   #originOf({ offset, at, changes, meta }: AnyBatch, names: StoredNames): Origin {
-    const [{ table, key }] = this.#plan.patches;
+    const [{ table }] = this.#plan.patches;
     const inTable = changes.filter((change) => names.table(change.table)?.name === table);
     // A batch that changed others, too, may have their texts.
-    const isOwn = inTable.length === 1 && keyId(table, inTable[0]!.key) === keyId(table, key);
+    const isOwn = inTable.length === 1 && this.#isErasedKey(inTable[0]!.key);
     if (isOwn && (this.#data.hasDoubtfulText(meta) || changes.some((change) => this.#isDoubtfulCopy(change))))
       this.#ownBatches.add(offset);
     return { offset, at, meta, isOwn: isOwn || this.#ownBatches.has(offset) };
@@ -210,7 +224,8 @@ export class Scrubber {
     const before = change.before && this.row(table, key, change.before, offset - 1, names);
     const after = change.after && this.row(table, key, change.after, offset, names);
     if (before === change.before && after === change.after) return change;
-    const present = names.table(table)!.name;
+    // A dropped table counts as the erased one, whose name it had.
+    const present = names.table(table)?.name ?? this.#plan.patches[0].table;
     this.findings.touchTable(present, offset);
     if (!this.#folded.has(present) || this.searched.get(present) === Infinity) this.findings.changed.add(offset);
     if (before === undefined && after === undefined) return undefined;
@@ -218,9 +233,9 @@ export class Scrubber {
   }
 
   #event(event: AnyEvent, origin: Origin, names: StoredNames): AnyEvent {
-    const stored = names.event(event.type);
-    const scrubbed = this.#data.event(event, origin, stored);
-    if (scrubbed !== event) this.findings.touchEvent(stored.name ?? event.type, origin.offset);
+    const scrubbed = this.#data.event(event, origin, names.event(event.type));
+    // Folds get converted events, so they do not depend on what only the stored ones have.
+    if (scrubbed !== event && names === SAME_NAMES) this.findings.touchEvent(event.type, origin.offset);
     return scrubbed;
   }
 

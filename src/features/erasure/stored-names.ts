@@ -6,8 +6,10 @@ import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
 import { rowConverter } from '../../codecs/evolution/row-converter.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { PlacedDefinition } from '../../codecs/history/placed-definition.js';
+import { allPositions } from '../../codecs/history/position.js';
 import { findIdentity } from '../../codecs/history/schema-history.js';
 import type { TableSchema } from '../../codecs/schema/store-schema.js';
+import { sharesName, withoutValues } from './dropped-values.js';
 import { fixedTextsOf, type FixedTexts } from './fixed-texts.js';
 import { inlineName, splitInline } from './inline-values.js';
 import type { NamesOf } from './row-patches.js';
@@ -16,26 +18,37 @@ import type { NamesOf } from './row-patches.js';
 export interface StoredNames {
   /** Undefined if it is not defined. */
   readonly table: (stored: string) => StoredTable | undefined;
+  /** True if a stored table is dropped, and had a name of a defined one. */
+  readonly isDroppedAs: (stored: string, table: string) => boolean;
   /** @param version that of a row with an event; default: the one that the data define the type with */
   readonly event: (stored: string, version?: number) => StoredEventType;
 }
 
-export interface StoredTable {
+/** How the fields of a stored table or event type correspond to those of its definition. */
+export interface StoredFields {
+  readonly namesOf: NamesOf;
+  /** The stored fields that are dropped, and had a name of a defined one. */
+  readonly droppedAs: NamesOf;
+  /** Removes the values of such fields from data, which may have inline values. */
+  readonly withoutDropped: (data: Row, fields: readonly string[]) => Row;
+  /** True if the writer defined a field that is dropped now, to which the present codec does not apply. */
+  readonly hasDropped?: boolean;
+  /** Those of the stored data; undefined if they are the present ones. */
+  readonly fixed?: FixedTexts;
+}
+
+export interface StoredTable extends StoredFields {
   /** Its present name. */
   readonly name: string;
-  readonly namesOf: NamesOf;
   /** Its stored fields that the definition lacks, unless a migration step may read them. */
   readonly removed: readonly string[];
-  /** Those of the stored rows; undefined if they are the present ones. */
-  readonly fixed?: FixedTexts;
   /** True if rows of a projection have fields that its folds no longer write, so that they can only be searched. */
   readonly isOutdated: boolean;
 }
 
-export interface StoredEventType {
+export interface StoredEventType extends StoredFields {
   /** Its present name; undefined if it is not defined. */
   readonly name: string | undefined;
-  readonly namesOf: NamesOf;
   readonly isMigrated: boolean;
   /** True if another release has migration steps for it that this one lacks. */
   readonly hasForeignSteps: boolean;
@@ -43,12 +56,13 @@ export interface StoredEventType {
   readonly toPresent: (data: Row, origin: EventOrigin) => Row;
 }
 
-const sameName: NamesOf = (field) => [field];
+const SAME_FIELDS: StoredFields = { namesOf: (field) => [field], droppedAs: () => [], withoutDropped: (data) => data };
 
 /** For data that are converted already. */
 export const SAME_NAMES: StoredNames = {
-  table: (name) => ({ name, namesOf: sameName, removed: [], isOutdated: false }),
-  event: (name) => ({ name, namesOf: sameName, isMigrated: false, hasForeignSteps: false, toPresent: withoutInline }),
+  table: (name) => ({ ...SAME_FIELDS, name, removed: [], isOutdated: false }),
+  isDroppedAs: () => false,
+  event: (name) => ({ ...SAME_FIELDS, name, isMigrated: false, hasForeignSteps: false, toPresent: withoutInline }),
 };
 
 export function storedNames(mapping: SchemaMapping): StoredNames {
@@ -56,6 +70,7 @@ export function storedNames(mapping: SchemaMapping): StoredNames {
   const events = new Map<string, StoredEventType>();
   return {
     table: (stored) => tables.get(stored),
+    isDroppedAs: (stored, table) => isDroppedAs(mapping, stored, table),
     event(type, version = mapping.written.events?.find(({ name }) => name === type)?.version ?? 1) {
       const key = `${version} ${type}`;
       if (!events.has(key)) events.set(key, storedEventType(mapping, type, version));
@@ -64,16 +79,23 @@ export function storedNames(mapping: SchemaMapping): StoredNames {
   };
 }
 
+/** See `StoredNames`. */
+export function isDroppedAs(mapping: SchemaMapping, stored: string, table: string): boolean {
+  if (!mapping.isDropped('tables', stored)) return false;
+  const now = mapping.today.tables.find(({ name }) => name === table);
+  return now !== undefined && sharesName(mapping.identityOf('tables', stored)!, mapping.asDefined(now).identity);
+}
+
 function storedTable(mapping: SchemaMapping, stored: TableSchema): StoredTable | undefined {
   const now = mapping.tableOf(stored.name);
   if (now === undefined) return undefined;
   const writer = mapping.asWritten(stored);
-  const namesOf = namesIn(writer, mapping.asDefined(now));
-  const read = new Set([...mapping.asDefined(now).root.fields.keys()].flatMap(namesOf));
+  const fields = storedFields(writer, mapping.asDefined(now), stored.primaryKey);
+  const read = new Set([...mapping.asDefined(now).root.fields.keys()].flatMap(fields.namesOf));
   const unread = [...writer.root.fields.keys()].filter((name) => !read.has(name));
   const isMigrated = now.version !== stored.version;
   const isOutdated = now.isDerived === true && (isMigrated || unread.length > 0 || !canReadTable(mapping, now.name));
-  return { name: now.name, namesOf, removed: isMigrated ? [] : unread, fixed: fixedTextsOf(stored.row), isOutdated };
+  return { ...fields, name: now.name, removed: isMigrated ? [] : unread, isOutdated };
 }
 
 function storedEventType(mapping: SchemaMapping, type: string, version: number): StoredEventType {
@@ -85,8 +107,8 @@ function storedEventType(mapping: SchemaMapping, type: string, version: number):
     return { ...SAME_NAMES.event(type), name: undefined, hasForeignSteps };
   const convert = rowConverter(mapping, writer, now);
   return {
+    ...storedFields(writer, mapping.asDefined(now)),
     name: now.name,
-    namesOf: namesIn(writer, mapping.asDefined(now)),
     isMigrated: version < now.version,
     hasForeignSteps,
     toPresent(data, origin) {
@@ -96,16 +118,38 @@ function storedEventType(mapping: SchemaMapping, type: string, version: number):
   };
 }
 
-function namesIn(writer: PlacedDefinition, reader: PlacedDefinition): NamesOf {
-  return (field) => {
+/** @param key the stored primary key, which stays even if its fields are dropped */
+export function storedFields(
+  writer: PlacedDefinition,
+  reader: PlacedDefinition,
+  key: readonly string[] = [],
+): StoredFields {
+  const namesOf: NamesOf = (field) => {
     const position = reader.root.fields.get(field);
-    if (position === undefined) return [];
-    const ids = reader.idsAt(position);
-    // The data of a type that their writer did not define have ids as names.
-    if (writer.row.kind === 'plain') return ids;
-    const stored = ids.flatMap((id) => [...writer.root.fields.values()].filter((one) => writer.idAt(one) === id));
-    return [...stored.map(({ name }) => name), ...ids.map(inlineName)];
+    return position === undefined ? [] : namesWithIds(writer, reader.idsAt(position));
   };
+  const isAllDropped = writer.identity?.dropped !== undefined;
+  const dropped = writer.identity?.fields?.filter((one) => isAllDropped || one.dropped !== undefined) ?? [];
+  const droppedAs: NamesOf = (field) => {
+    const position = reader.root.fields.get(field);
+    const identity = position && reader.identityAt(position);
+    const ids = dropped.filter((one) => sharesName(one, identity)).flatMap((one) => one.ids);
+    return namesWithIds(writer, ids).filter((name) => !key.includes(name));
+  };
+  return {
+    namesOf,
+    droppedAs,
+    withoutDropped: (data, fields) => withoutValues(data, fields.flatMap(droppedAs), writer),
+    hasDropped: allPositions(writer.root).some((position) => writer.identityAt(position)?.dropped !== undefined),
+    fixed: fixedTextsOf(writer.row),
+  };
+}
+
+function namesWithIds(writer: PlacedDefinition, ids: readonly string[]): readonly string[] {
+  // The data of a type that their writer did not define have ids as names.
+  if (writer.row.kind === 'plain') return ids;
+  const stored = ids.flatMap((id) => [...writer.root.fields.values()].filter((one) => writer.idAt(one) === id));
+  return [...stored.map(({ name }) => name), ...ids.map(inlineName)];
 }
 
 function withoutInline(data: Row): Row {

@@ -43,6 +43,20 @@ describe.each([
     expect(await run(newer, rowsOf('users'))).toEqual([{ id: 'u1', home: {}, label: 'in erased' }]);
   });
 
+  it('changes the present row even if only its unknown values change', async () => {
+    const { run, bytes } = releaseFolder(snapshots);
+    const newer = users({ name: text, label: text });
+    await run(newer, put('users', { id: 'u1', name: 'SECRET', label: 'of SECRET' }));
+    await run(
+      users({ name: text }),
+      put('users', { id: 'u1', name: 'none' }),
+      erase({ fields: { name: 'none' } }),
+      save,
+    );
+    expect(bytes()).not.toContain('SECRET');
+    expect(await run(newer, rowsOf('users'))).toEqual([{ id: 'u1', name: 'none', label: 'of none' }]);
+  });
+
   it.each([
     ['removed', {}],
     ['dropped', { drop: ['users.street', 'users.city'] }],
