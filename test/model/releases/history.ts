@@ -113,6 +113,13 @@ export function hasNewDefault(then: Bound, parent: Identity): boolean {
   });
 }
 
+/** Whether a later release has given one of its optional fields a default, which its own writes get when they are read. */
+export function lacksDefault({ definition, identity, fields, release, version }: Bound): boolean {
+  return (
+    (definition.isOptional && (identity.defaults.get(version)?.release ?? 0) > release) || fields.some(lacksDefault)
+  );
+}
+
 /** A step is written for the fields that there were. Nothing says what it does with their successors. */
 function checkSteps(first: Bound, now: Bound): void {
   for (const [i, owner] of now.fields.entries()) {

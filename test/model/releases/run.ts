@@ -8,6 +8,7 @@ import { describe } from './definitions.js';
 import { deploy, goBack, goForward, saveSnapshot, stopOne, type Planned } from './deployments.js';
 import { Dice } from './dice.js';
 import { erase } from './erasures.js';
+import { lacksDefault } from './history.js';
 import type { Life, Move } from './life.js';
 import { canOpenTab, Tab } from './tab.js';
 import { World } from './world.js';
@@ -68,6 +69,7 @@ class Run {
     const { world } = this;
     world.now += 1000;
     await inTime('following the log', world.settle());
+    for (const { release } of world.running.filter(({ bound }) => lacksDefault(bound))) await world.restart(release);
     const isSmall = ['write a row', 'emit an event', 'decide', 'open a tab'].includes(move);
     const answers = [];
     for (const process of world.running) {

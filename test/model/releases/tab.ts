@@ -26,12 +26,12 @@ function servedPart(value: any, client: Bound, server: Bound | undefined): any {
   return Object.fromEntries(fields.map((field) => [field.definition.name, partOf(field)]));
 }
 
-/** A client takes the versions of its first server for its own, so it has to start with one that has them. */
+/** A client takes the versions of its first server for its own, so it has to start with one that has its tables in them. */
 export function canOpenTab(world: World, release: Release): boolean {
   const client = world.preview(release);
   const server = world.running[0]?.bound;
   if (client === undefined || server === undefined) return false;
-  return tablesOf(client).every((table) => (counterpartOf(table, server) ?? table).version === table.version);
+  return tablesOf(client).every((table) => counterpartOf(table, server)?.version === table.version);
 }
 
 export class Tab {

@@ -113,6 +113,13 @@ export class World {
     await process.store.close();
   }
 
+  async restart(release: Release): Promise<void> {
+    const process = this.running.find((one) => one.release === release);
+    if (process === undefined) return;
+    await this.close(process);
+    await this.open(release);
+  }
+
   /** Closes the followers first, so that none of them takes over. */
   async closeAll(): Promise<void> {
     for (const process of this.running.toReversed()) await this.close(process);
