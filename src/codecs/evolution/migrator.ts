@@ -74,7 +74,7 @@ function finisher(result: PlacedDefinition, reader: PlacedDefinition, { name, no
   const hasDrops = (fields: Identity['fields'] = []): boolean =>
     fields.some((field) => field.dropped !== undefined || hasDrops(field.fields));
   const isAsDefined =
-    isOnlyDefinition && isUnchanged(result, reader) && !reader.hasFieldHistory && !hasDrops(reader.identity?.fields);
+    isOnlyDefinition && isUnchanged(result, reader) && !reader.hasFieldHistory && !hasDrops(reader.identity.fields);
   const [strict, keeping] = [fromIds(reader, { refusesForeignFields: true }), fromIds(reader)];
   return ({ row, unknown }: ConvertedRow): ConvertedRow => {
     try {

@@ -7,12 +7,13 @@ import { KEYS, STREAMS, tablesOf } from './model.js';
 import { mirroredIn, mirrorOf } from './options.js';
 import { idOf, Misfit } from './values.js';
 import type { Process, World } from './world.js';
+import type { Change } from '../harness/store-types.js';
 
 /** A question, with the answers of the store and of the model. */
 type Read = [subject: string, actual: () => unknown, expected: () => unknown];
 
 /** A change that only touches hidden values may be shown or left out. */
-function visible(changes: readonly Data[]) {
+function visible(changes: readonly Change[]) {
   const all = changes.map(({ table, key, before, after }) => ({ table, key, before, after }));
   return all.filter(({ before, after }) => !matches(before, after));
 }
@@ -21,7 +22,7 @@ function stateAt({ model }: World, { store, bound }: Process, offset?: number): 
   const tables = tablesOf(bound);
   const actual = async () => {
     using view = offset === undefined ? store.asOf(store.head) : await store.asOfAsync(offset);
-    return tables.map(({ definition: { name } }) => ({ [name]: Array.from(view[name].scan()) }));
+    return tables.map(({ definition: { name } }) => ({ [name]: Array.from(view[name]!.scan()) }));
   };
   const expected = () => tables.map((table) => ({ [table.definition.name]: model.rows(table, offset) }));
   return [offset === undefined ? 'the state' : 'a past state', actual, expected];
@@ -53,10 +54,10 @@ function batchesFrom(world: World, process: Process, from: number): Read {
   const actual = async () => {
     const batches = [];
     for await (const batch of process.store.follow({ from })) {
-      const own = batch.changes.filter(({ table }: Data) => table !== 'mirror' && !table.startsWith('memoir.'));
+      const own = batch.changes.filter(({ table }) => table !== 'mirror' && !table.startsWith('memoir.'));
       const events = batch.events.map(({ type, data, position }: Data) => ({ type, data, position }));
       // The batch of an erasure tells followers what to remove.
-      batches.push({ offset: batch.offset, changes: batch.meta?.erases ? [] : visible(own), events });
+      batches.push({ offset: batch.offset, changes: batch.meta['erases'] ? [] : visible(own), events });
       if (batch.offset >= model.head) break;
     }
     return batches;
@@ -70,8 +71,8 @@ function batchesFrom(world: World, process: Process, from: number): Read {
 
 function historyOf(world: World, process: Process, table: string, key: string): Read {
   const actual = async () => {
-    const entries: Data[] = await process.store.historyAsync(table, key);
-    return visible(entries.filter(({ meta }) => !meta?.erases).map((entry) => ({ ...entry, table, key })));
+    const entries = await process.store.historyAsync(table, key);
+    return visible(entries.filter(({ meta }) => !meta['erases']).map((entry) => ({ ...entry, table, key })));
   };
   const expected = () => {
     const all = world.model.batches.flatMap((_, i) => changesAt(world, process, i + 1));
@@ -98,8 +99,8 @@ async function checkMirror(world: World, process: Process): Promise<void> {
   const { mirror } = world.setup;
   const source = process.bound.fields.find(({ definition }) => definition === mirroredIn(process.release));
   if (mirror === 'none' || source === undefined) return;
-  const parse = ({ id, json }: Data) => ({ id, row: json === '' ? undefined : JSON.parse(json) });
-  const outcome = await attemptAsync(() => Array.from(process.store.now().mirror.scan(), parse));
+  const parse = ({ id, json }: Data) => ({ id, row: json === '' ? undefined : JSON.parse(json as string) });
+  const outcome = await attemptAsync(() => Array.from(process.store.now()['mirror']!.scan(), parse));
   if (outcome.code === 'ProjectionStale' && process.hasOverlapped) return;
   if (world.isRefused('the projection', process, outcome)) return;
   const expected = world.model.rows(source).map((row) => parse(mirrorOf(mirror, process.release, row)));

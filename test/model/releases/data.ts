@@ -40,11 +40,11 @@ function editList(list: Definition, items: Data[], dice: Dice): Data[] {
   return edit === 'reverse' ? changed.toReversed() : changed;
 }
 
-function editValue(field: Definition, value: any, dice: Dice): unknown {
+function editValue(field: Definition, value: unknown, dice: Dice): unknown {
   if (field.isFixed || dice.chance('stays', 50)) return value;
   if (value === undefined || dice.chance('is drawn again', 15)) return drawValue(field, dice, []);
-  if (field.kind === 'list') return editList(field, value, dice);
-  return field.kind === 'object' ? editData(field, value, dice.for('inside')) : drawValue(field, dice, []);
+  if (field.kind === 'list') return editList(field, value as Data[], dice);
+  return field.kind === 'object' ? editData(field, value as Data, dice.for('inside')) : drawValue(field, dice, []);
 }
 
 /** Changes about half of the fields. */

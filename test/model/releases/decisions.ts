@@ -8,6 +8,7 @@ import type { Data } from './migration.js';
 import { typeOf } from './model.js';
 import type { Process, World } from './world.js';
 import { acknowledge, drawEvent, pickWriter } from './writes.js';
+import type { Event } from '../harness/store-types.js';
 
 /** The types in a stream that a process does not define, and that are not dropped. */
 function typesLacking(world: World, { bound }: Process, stream: string): Identity[] {
@@ -33,7 +34,7 @@ export async function decide(world: World, dice: Dice): Promise<void> {
   let seen: Data[] = [];
   const rules = decider({
     initialState: (): Data[] => [],
-    evolve: (events: Data[], next: any) => [...events, { type: next.type, data: next.data }],
+    evolve: (events: Data[], next: Event) => [...events, { type: next.type, data: next.data }],
     decide(_: null, events: Data[]) {
       seen = events;
       return { type, data };
@@ -41,7 +42,8 @@ export async function decide(world: World, dice: Dice): Promise<void> {
   });
   world.trace.push(`release ${process.release.number} decides on ${stream}, and emits ${type}`);
   const expect = world.model.stream(stream).length;
-  const body = (tx: any) => Promise.resolve(void decideOn(tx, stream, rules as never, null as never, { expect }));
+  const body = (tx: unknown) =>
+    Promise.resolve(void decideOn(tx as never, stream, rules as never, null as never, { expect }));
   const outcome = await attemptAsync(() => process.store.transactAsync(body, { meta: { actor: 'decider' } }));
 
   const lacking = typesLacking(world, process, stream);

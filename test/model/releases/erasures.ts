@@ -4,24 +4,25 @@ import { attemptAsync } from '../harness/outcome.js';
 import { UNIQUE_TEXT } from './data.js';
 import type { Dice } from './dice.js';
 import type { Bound, Identity } from './history.js';
+import type { Data } from './migration.js';
 import type { Model, Write } from './model.js';
-import { hasValue, idOf, inVersionOf, LeftOut, storeFields } from './values.js';
+import { hasValue, idOf, inVersionOf, LeftOut, storeFields, type Stored } from './values.js';
 import type { World } from './world.js';
 import { pickTable, pickWriter } from './writes.js';
 
 const textsIn = (value: unknown): string[] => JSON.stringify([value]).match(UNIQUE_TEXT) ?? [];
 
 /** The texts of fields that are not dropped. */
-function liveTextsIn(value: any, identity: Identity): string[] {
+function liveTextsIn(value: unknown, identity: Identity): string[] {
   if (Array.isArray(value)) return value.flatMap((item) => liveTextsIn(item, identity));
   if (typeof value !== 'object') return textsIn(value);
-  return [...identity.named.values()].flatMap((inner) => liveTextsIn(value[inner.ids[0]!], inner));
+  return [...identity.named.values()].flatMap((inner) => liveTextsIn((value as Data)[inner.ids[0]!], inner));
 }
 
-function without(texts: readonly string[], value: any): any {
+function without(texts: readonly string[], value: unknown): unknown {
   if (typeof value === 'string') return value.replaceAll(UNIQUE_TEXT, (one) => (texts.includes(one) ? 'erased' : one));
   if (Array.isArray(value)) return value.map((item) => without(texts, item));
-  if (typeof value !== 'object' || value instanceof LeftOut) return value;
+  if (typeof value !== 'object' || value === null || value instanceof LeftOut) return value;
   return Object.fromEntries(Object.entries(value).map(([id, inner]) => [id, without(texts, inner)]));
 }
 
@@ -58,7 +59,7 @@ export async function erase(world: World, dice: Dice): Promise<void> {
   const candidates = table.fields.filter(({ definition }) => definition.kind === 'text' && !definition.isFixed);
   const isWhole = model.stored(table, key) === undefined || dice.chance('is whole', 50);
   const field = isWhole ? undefined : dice.pick(candidates, ({ definition }) => definition.tag);
-  const rows = writes.flatMap(({ row }) => row?.values ?? []);
+  const rows = writes.flatMap(({ row }) => (row === undefined ? [] : [row.values]));
   const texts = textsIn(field ? rows.map((values) => values[idOf(field)]) : rows);
 
   // The rules do not say whether the texts of dropped fields are searched for.
@@ -80,7 +81,7 @@ export async function erase(world: World, dice: Dice): Promise<void> {
   if (field !== undefined) for (const write of writes) eraseField(table, field, write);
   for (const batch of model.batches) {
     if (field === undefined) batch.writes = batch.writes.filter((write) => !writes.includes(write));
-    for (const event of batch.events) event.data = without(texts, event.data);
+    for (const event of batch.events) event.data = without(texts, event.data) as Stored;
   }
   const own = field ? setField(model, table, key, field) : [];
   model.batches.push({ at: world.now, meta: { erases: target }, writes: own, events: [] });

@@ -113,7 +113,7 @@ export function hasNewDefault(then: Bound, parent: Identity): boolean {
   });
 }
 
-/** Whether a later release has given one of its optional fields a default, which its own writes get when they are read. */
+/** Whether a later release has given an optional field a default, which its own writes get when they are read. */
 export function lacksDefault({ definition, identity, fields, release, version }: Bound): boolean {
   return (
     (definition.isOptional && (identity.defaults.get(version)?.release ?? 0) > release) || fields.some(lacksDefault)

@@ -58,7 +58,7 @@ export class Model {
   }
 
   rows(table: Bound, offset = this.head): Data[] {
-    return KEYS.flatMap((key) => this.row(table, key, offset) ?? []);
+    return KEYS.map((key) => this.row(table, key, offset)).filter((row) => row !== undefined);
   }
 
   /** All events of a stream, whoever can read them. */

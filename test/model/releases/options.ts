@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { event, projection, table } from '../../../src/index.js';
 import { dropListOf, nameOf, placesIn, type Definition, type Release } from './definitions.js';
 import { migrate, type BatchFacts, type Data } from './migration.js';
+import type { Change, Tx } from '../harness/store-types.js';
 
 /** What a projection keeps of each job: its key, in one version for all releases, or its row, in a version for each. */
 export type Mirror = 'none' | 'keys' | 'rows';
@@ -26,7 +27,7 @@ function notesOf(owner: Definition) {
     if (definition.default !== undefined) notes['default'] = definition.default;
     if (Object.keys(notes).length > 0) fields[nameOf(path)] = notes;
   }
-  return { aliases: owner.aliases, fields };
+  return { aliases: owner.aliases, fields: fields as never };
 }
 
 function stepsOf({ migrations }: Definition) {
@@ -45,8 +46,8 @@ export function mirrorOf(mirror: Mirror, release: Release, row: Data) {
 function projectionsOf(release: Release, tables: Data, mirror: Mirror): unknown[] {
   const name = mirroredIn(release)?.name;
   if (name === undefined || mirror === 'none') return [];
-  const fold = (tx: any, { before, after }: Data) =>
-    void (after ? tx.mirror.put(mirrorOf(mirror, release, after)) : tx.mirror.delete(before.id));
+  const fold = (tx: Tx, { before, after }: Change) =>
+    void (after ? tx['mirror']!.put(mirrorOf(mirror, release, after)) : tx['mirror']!.delete(before!['id'] as string));
   const definition = {
     name: 'mirror',
     version: mirror === 'rows' ? release.number : 1,

@@ -1,9 +1,10 @@
 // A synced client of any release. It stays open while the releases of the server come and go.
-import { connect } from '../../../src/client.js';
-import { queryOn } from '../../../src/query.js';
+import { connect, type Client } from '../../../src/client.js';
+import { queryOn, type Query } from '../../../src/query.js';
 import { serve, type ServerHandler } from '../../../src/server.js';
 import { expectMatch, expectTrue, matches } from '../harness/match.js';
 import { attemptAsync, until } from '../harness/outcome.js';
+import type { Tables } from '../harness/store-types.js';
 import type { Release } from './definitions.js';
 import type { Bound } from './history.js';
 import type { Data } from './migration.js';
@@ -18,15 +19,16 @@ const counterpartOf = (one: Bound, parent: Bound | undefined) =>
   parent?.fields.find((other) => idOf(other) === idOf(one));
 
 /** A server does not send optional fields that it does not define. */
-function servedPart(value: any, client: Bound, server: Bound | undefined): any {
+function servedPart(value: unknown, client: Bound, server: Bound | undefined): unknown {
   if (Array.isArray(value)) return value.map((item) => servedPart(item, client, server));
   if (typeof value !== 'object') return value;
   const fields = client.fields.filter((field) => !field.definition.isOptional || counterpartOf(field, server));
-  const partOf = (field: Bound) => servedPart(value[field.definition.name], field, counterpartOf(field, server));
+  const partOf = (field: Bound) =>
+    servedPart((value as Data)[field.definition.name], field, counterpartOf(field, server));
   return Object.fromEntries(fields.map((field) => [field.definition.name, partOf(field)]));
 }
 
-/** A client takes the versions of its first server for its own, so it has to start with one that has its tables in them. */
+/** A client takes the versions of its first server for its own, so that server must have its tables and versions. */
 export function canOpenTab(world: World, release: Release): boolean {
   const client = world.preview(release);
   const server = world.running[0]?.bound;
@@ -35,8 +37,8 @@ export function canOpenTab(world: World, release: Release): boolean {
 }
 
 export class Tab {
-  readonly #client: any;
-  readonly #queries: unknown[];
+  readonly #client: Client<Tables, Record<never, never>>;
+  readonly #queries: Query[];
   readonly #errors: unknown[] = [];
   /** The rows that were right at some time. A client that needs a reload may go on showing them. */
   readonly #rightRows: Data[] = [];
@@ -46,13 +48,13 @@ export class Tab {
     readonly world: World,
     readonly release: Release,
   ) {
-    const { tables } = optionsOf(release);
+    const tables = optionsOf(release).tables as Tables;
     const onError = (error: unknown) => this.#errors.push(error);
     this.#serve();
     const fetch = (url: string, init: RequestInit) =>
       this.#server?.handler(new Request(url, init)) ?? Promise.reject(new TypeError('offline'));
     this.#client = connect({ url: 'http://model.test', tables, user, fetch, onError });
-    this.#queries = Object.keys(tables).map((from) => queryOn(tables).parse({ from }));
+    this.#queries = Object.keys(tables).map((from) => queryOn(tables).parse({ from }) as Query);
     for (const query of this.#queries) this.#client.live(query).subscribe({ error: onError });
     world.closingHooks.push((process) => {
       if (process === this.#server?.process) this.#disconnect();
@@ -69,7 +71,7 @@ export class Tab {
       limits: { requestsPerSecond: Infinity, msPerQuery: Infinity },
       onError: (error: unknown) => this.#errors.push(error),
     };
-    this.#server = { process, handler: serve(process.store, options as never) };
+    this.#server = { process, handler: serve(process.store as never, options as never) };
   }
 
   #disconnect(): void {
@@ -82,7 +84,7 @@ export class Tab {
     try {
       return tablesOf(bound).map((table) => {
         const served = counterpartOf(table, this.#server!.process.bound);
-        return this.world.model.rows(table).map((row) => servedPart(row, table, served));
+        return this.world.model.rows(table).map((row) => servedPart(row, table, served) as Data);
       });
     } catch (error) {
       if (error instanceof Misfit) return undefined;
@@ -101,7 +103,7 @@ export class Tab {
     }
     const expected = this.#expected(bound);
     this.#rightRows.push(...(expected?.flat() ?? []));
-    const results = (): Data[] => this.#queries.map((query) => this.#client.peek(query));
+    const results = () => this.#queries.map((query) => this.#client.peek(query));
     const shown = () => results().map(({ value, isLoading }) => (isLoading ? 'loading' : value));
     const needsReload = () => this.#client.status.needs === 'reload';
     const isRight = () => this.#client.status.connection === 'online' && matches(shown(), expected);

@@ -22,7 +22,7 @@ export function hasValue(values: Data, field: Bound): boolean {
   return values[idOf(field)] !== undefined && !(values[idOf(field)] instanceof LeftOut);
 }
 
-function valueOrDefault(values: Data, identity: Identity, version: number): any {
+function valueOrDefault(values: Data, identity: Identity, version: number): unknown {
   const value = values[identity.ids[0]!];
   if (value !== undefined && !(value instanceof LeftOut)) return value;
   const first = identity.defaults.get(version);
@@ -49,8 +49,8 @@ function showFields(parent: Bound, values: Data): Data {
     const isAbsent = value === undefined || (!hasValue(values, field) && !fits(field, value));
     if (isAbsent && isOptional) continue;
     if (!fits(field, value)) throw new Misfit(`${name} is ${JSON.stringify(value)}`);
-    if (kind === 'list') shown[name] = value.map((item: Data) => showFields(field, item));
-    else shown[name] = kind === 'object' ? showFields(field, value) : value;
+    if (kind === 'list') shown[name] = (value as Data[]).map((item) => showFields(field, item));
+    else shown[name] = kind === 'object' ? showFields(field, value as Data) : value;
   }
   return shown;
 }
@@ -68,21 +68,21 @@ export function storeFields(parent: Bound, data: Data, old: Data = {}): Data {
     const { name, kind } = field.definition;
     const value = data[name];
     const before = old[idOf(field)] instanceof LeftOut ? undefined : old[idOf(field)];
-    const storeItem = (item: Data) => storeFields(field, item, sameItem(field, item, before ?? []));
+    const storeItem = (item: Data) => storeFields(field, item, sameItem(field, item, (before ?? []) as Data[]));
     if (value === undefined) values[idOf(field)] = new LeftOut(field.release);
-    else if (kind === 'list') values[idOf(field)] = value.map(storeItem);
-    else values[idOf(field)] = kind === 'object' ? storeFields(field, value, before) : value;
+    else if (kind === 'list') values[idOf(field)] = (value as Data[]).map(storeItem);
+    else values[idOf(field)] = kind === 'object' ? storeFields(field, value as Data, before as Data) : value;
   }
   return values;
 }
 
 /** Gives hidden fields the defaults of the version that the values are about to leave. */
-function withDefaults(values: any, parent: Identity, version: number): any {
+function withDefaults(values: unknown, parent: Identity, version: number): unknown {
   if (Array.isArray(values)) return values.map((item) => withDefaults(item, parent, version));
   if (typeof values !== 'object') return values;
-  const filled = { ...values };
+  const filled: Data = { ...values };
   for (const identity of parent.named.values()) {
-    const value = valueOrDefault(values, identity, version);
+    const value = valueOrDefault(values as Data, identity, version);
     if (value !== undefined) filled[identity.ids[0]!] = withDefaults(value, identity, version);
   }
   return filled;
@@ -96,7 +96,7 @@ function runStep({ migration, before, after }: Step, old: Data, batch?: BatchFac
   } catch (error) {
     throw new Misfit(String(error));
   }
-  const kept = withDefaults(old, before.identity, before.version);
+  const kept = withDefaults(old, before.identity, before.version) as Data;
   const source = before.fields.find(({ definition }) => definition.name === migration.source);
   if (source !== undefined) delete kept[idOf(source)];
   return storeFields(after, output, kept);
@@ -123,7 +123,7 @@ function hasHiddenValues(parent: Bound, values: Data): boolean {
 /** The object, or the items, that a field has. */
 function partsOf(field: Bound, values: Data): Data[] {
   const value = values[idOf(field)];
-  return typeof value === 'object' && !(value instanceof LeftOut) ? [value].flat() : [];
+  return typeof value === 'object' && !(value instanceof LeftOut) ? [value as Data].flat() : [];
 }
 
 /** Whether an item without an `id` but with hidden values disappears, while another item appears. */
@@ -132,7 +132,7 @@ export function replacesItem(table: Bound, data: Data, old: Data): boolean {
     const key = list.fields[0];
     if (list.definition.kind !== 'list' || key === undefined || key.definition.name === 'id') return false;
     const before = partsOf(list, old);
-    const kept = (data[list.definition.name] ?? []).map((item: Data) => sameItem(list, item, before));
+    const kept = ((data[list.definition.name] ?? []) as Data[]).map((item) => sameItem(list, item, before));
     return kept.includes(undefined) && before.some((item) => !kept.includes(item) && hasHiddenValues(list, item));
   });
 }

@@ -1,7 +1,8 @@
 // The processes of one run of a life, beside the model.
-import { openStore } from '../../../src/index.js';
+import { openStore, type MemoirError, type SharedStore } from '../../../src/index.js';
 import { expectMatch, expectTrue, Mismatch } from '../harness/match.js';
 import { attemptAsync, until, type Outcome } from '../harness/outcome.js';
+import type { Store, Tables } from '../harness/store-types.js';
 import { firstRelease, type Release } from './definitions.js';
 import { afterOpening, emptyHistory, hasLost, hasNewDefault, Undecided, type Bound } from './history.js';
 import { Model } from './model.js';
@@ -10,9 +11,9 @@ import { siteOf, type Setup, type Site } from './site.js';
 
 export interface Process {
   readonly release: Release;
-  readonly store: any;
+  readonly store: Store & Pick<SharedStore<Tables>, 'role' | 'sync'>;
   /** What `onError` has got, and the test has not looked at yet. */
-  readonly errors: any[];
+  readonly errors: MemoirError[];
   /** The event types and streams for which `decideOn` has skipped events. */
   readonly skipped: Set<string>;
   bound: Bound;
@@ -75,7 +76,7 @@ export class World {
     const bound = this.preview(release);
     if (bound === undefined) return false;
     this.trace.push(`open release ${release.number}`);
-    const errors: unknown[] = [];
+    const errors: MemoirError[] = [];
     const outcome = await attemptAsync(() => openStore(this.#optionsOf(release, errors) as never));
     if (outcome.code !== undefined) {
       const mayMerge = changes.includes('add or merge two event types');
@@ -86,7 +87,14 @@ export class World {
     }
     this.#record(release, changes);
     const flags = { hasLostNames: false, hasOverlapped: false };
-    this.running.push({ release, store: outcome.value, errors, skipped: new Set(), bound, ...flags });
+    this.running.push({
+      release,
+      store: outcome.value as unknown as Process['store'],
+      errors,
+      skipped: new Set(),
+      bound,
+      ...flags,
+    });
     if (this.running.some((other) => other.release !== release))
       for (const process of this.running) process.hasOverlapped = true;
     await this.settle();
@@ -167,7 +175,7 @@ export class World {
     const error = process.errors.splice(0).find(({ code }) => code !== 'ProjectionStale' || !process.hasOverlapped);
     if (error === undefined && outcome.code === undefined) return true;
     if (error?.code !== 'SchemaIncompatible' || !this.mayStop(process))
-      throw new Mismatch(`a process reports ${error?.code ?? outcome.code}`, String(error ?? outcome));
+      throw new Mismatch(`a process reports ${error?.code ?? outcome.code}`, error?.message ?? outcome.message);
     this.noteRefusal(`a process stops: release ${process.release.number}`);
     return false;
   }

@@ -8,6 +8,7 @@ import type { Data } from './migration.js';
 import { eventTypesOf, KEYS, STREAMS, tablesOf, type Emitted, type Write } from './model.js';
 import { idOf, inVersionOf, replacesItem, storeFields } from './values.js';
 import type { Process, World } from './world.js';
+import type { Batch, Writer } from '../harness/store-types.js';
 
 export const pickWriter = (world: World, dice: Dice) => dice.pick(world.writers, ({ release }) => release.number);
 
@@ -17,15 +18,22 @@ export function pickTable(root: Bound, dice: Dice): Bound | undefined {
 }
 
 /** Appends a transaction that the store has acknowledged to the model. */
-export function acknowledge(world: World, process: Process, batch: Data, writes: Write[], events: Emitted[]): void {
-  world.adoptBatches(process, batch['offset'] - 1);
-  world.model.batches.push({ at: batch['at'], meta: batch['meta'], writes, events });
+export function acknowledge(
+  world: World,
+  process: Process,
+  committed: unknown,
+  writes: Write[],
+  events: Emitted[],
+): void {
+  const { offset, at, meta } = committed as Batch;
+  world.adoptBatches(process, offset - 1);
+  world.model.batches.push({ at, meta, writes, events });
   world.model.noteWriter(process.bound);
-  expectMatch('the offset of a transaction', batch['offset'], world.model.head);
+  expectMatch('the offset of a transaction', offset, world.model.head);
 }
 
 /** The calls that turn a row into another one. */
-function callsFor(how: string, key: string, before: Data | undefined, after: Data): [string, ...unknown[]][] {
+function callsFor(how: string, key: string, before: Data | undefined, after: Data): [keyof Writer, ...unknown[]][] {
   if (before === undefined) return [['insert', after]];
   if (how === 'delete') return [['delete', key]];
   if (how === 'put') return [['put', after]];
@@ -51,7 +59,9 @@ export async function writeRow(world: World, dice: Dice): Promise<void> {
   const calls = callsFor(how, key, before, after);
   world.trace.push(`release ${process.release.number} writes ${definition.name}: ${show(calls)}`);
   const outcome = await attemptAsync(() =>
-    process.store.transact((tx: any) => calls.forEach(([call, ...args]) => tx[definition.name][call](...args))),
+    process.store.transact((tx) =>
+      calls.forEach(([call, ...args]) => tx[definition.name]![call](...(args as [never, never]))),
+    ),
   );
   const old = how === 'update' || how === 'put' ? inVersionOf(table, world.model.stored(table, key)!) : {};
   if (outcome.code === 'SchemaIncompatible' && replacesItem(table, after, old))
@@ -85,7 +95,7 @@ export async function emit(world: World, dice: Dice): Promise<void> {
   world.trace.push(`release ${process.release.number} emits ${type} ${show(data)}, expecting ${show(expect)}`);
   const options = { expect, meta: { actor: `actor${dice.step}` } };
   const outcome = await attemptAsync(() =>
-    process.store.transact((tx: any) => void tx.emit(type, data, { stream }), options),
+    process.store.transact((tx) => void tx.emit(type, data, { stream }), options),
   );
   if (isStale) {
     expectMatch('a stale `expect`', outcome.code, 'Conflict');
@@ -93,7 +103,7 @@ export async function emit(world: World, dice: Dice): Promise<void> {
     return;
   }
   if (world.isRefused('an event', process, outcome)) return world.noteRefusal('a process stops: at an event');
-  expectMatch('the position of a new event', outcome.value.events[0].position, head + 1);
+  expectMatch('the position of a new event', (outcome.value as unknown as Batch).events[0]!.position, head + 1);
   acknowledge(world, process, outcome.value, [], [emitted]);
   world.effects.push('emit an event');
 }
