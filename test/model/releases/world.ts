@@ -1,6 +1,6 @@
 // The processes of one run of a life, beside the model.
 import { openStore, type MemoirError, type SharedStore } from '../../../src/index.js';
-import { expectMatch, expectTrue, Mismatch } from '../harness/match.js';
+import { expectMatch, expectTrue, Mismatch, show } from '../harness/match.js';
 import { attemptAsync, until, type Outcome } from '../harness/outcome.js';
 import type { Store, Tables } from '../harness/store-types.js';
 import { firstRelease, type Release } from './definitions.js';
@@ -175,7 +175,7 @@ export class World {
     const error = process.errors.splice(0).find(({ code }) => code !== 'ProjectionStale' || !process.hasOverlapped);
     if (error === undefined && outcome.code === undefined) return true;
     if (error?.code !== 'SchemaIncompatible' || !this.mayStop(process))
-      throw new Mismatch(`a process reports ${error?.code ?? outcome.code}`, error?.message ?? outcome.message);
+      throw new Mismatch(`a process reports ${error?.code ?? outcome.code}`, error?.message ?? show(outcome));
     this.noteRefusal(`a process stops: release ${process.release.number}`);
     return false;
   }
