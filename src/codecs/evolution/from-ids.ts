@@ -8,7 +8,7 @@ import { dereference } from '../shapes/named-shapes.js';
 import type { FieldShape, RecordShape, Shape, UnionShape } from '../shapes/shape.js';
 import { matchesShape } from '../shapes/union-branch.js';
 import { cloneData, getOwn, isPlainObject, plainObjectClass, setOwn, toSmallInteger } from '../values/plain-data.js';
-import { plainFromJson } from '../values/plain-json.js';
+import { plainFromJson, plainToJson } from '../values/plain-json.js';
 import { isOmitted, type UnknownValue } from './unknown-values.js';
 
 export interface FromIdsOptions {
@@ -212,6 +212,12 @@ function valueOf(object: Row, ids: readonly string[]): unknown {
   return undefined;
 }
 
+/** A snapshot has defaults as values. They must not hide what was written under the other name of a merged field. */
+function mergedValueOf(object: Row, { ids, defaultJson }: FieldPlan): unknown {
+  const [first, second] = ids.map((id) => getOwn(object, id)).filter((value) => value !== undefined);
+  return second !== undefined && !isOmitted(second) && plainToJson(first) === defaultJson ? second : first;
+}
+
 function fitsTag({ name, ids, convert }: FieldPlan, object: Row, run: Run): boolean {
   const value = valueOf(object, ids);
   return value === undefined || isOmitted(value) || convertAt(name, value, convert, run) !== MISFIT;
@@ -219,7 +225,7 @@ function fitsTag({ name, ids, convert }: FieldPlan, object: Row, run: Run): bool
 
 function convertField(field: FieldPlan, object: Row, run: Run): unknown {
   const { name, ids, convert, optional } = field;
-  const value = valueOf(object, ids);
+  const value = ids.length > 1 && field.defaultJson !== undefined ? mergedValueOf(object, field) : valueOf(object, ids);
   if (value !== undefined && !isOmitted(value)) return convertAt(name, value, convert, run);
   if (value !== undefined) {
     if (!field.keepsOmitted) run.unknown.push({ path: [...run.path], id: ids[0]!, value, shownAs: name });

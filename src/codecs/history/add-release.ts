@@ -58,7 +58,12 @@ export function addRelease(before: SchemaHistory, definitions: Definitions, isIn
   const { drop = [] } = definitions;
   // A release that returns to an old schema, and drops what came after it, means the newest use of each name.
   const recorded = known ?? (drop.length > 0 ? undefined : before.releases.findLast((one) => one.schema === schema));
-  const recorder = new ReleaseRecorder(JSON.parse(JSON.stringify(before)) as SchemaHistory, definitions, recorded);
+  const recorder = new ReleaseRecorder(
+    JSON.parse(JSON.stringify(before)) as SchemaHistory,
+    definitions,
+    recorded,
+    known !== undefined,
+  );
   const { ids, handlers } = recorder.record();
   const isUnchanged = known !== undefined && JSON.stringify(ids) === JSON.stringify(known.ids ?? {});
   const history = isUnchanged ? before : recorder.history;
@@ -126,9 +131,14 @@ class ReleaseRecorder {
   readonly #definitions: Definitions;
   readonly #recorded: Release | undefined;
   readonly #release: number;
+  readonly #isGoingBack: boolean;
 
-  /** @param recorded a release with the same schema, whose names mean the same */
-  constructor(history: SchemaHistory, definitions: Definitions, recorded: Release | undefined) {
+  /**
+   * @param recorded a release with the same schema, whose names mean the same
+   * @param isGoingBack true if it is this very release, which then does not become the last one of anything
+   */
+  constructor(history: SchemaHistory, definitions: Definitions, recorded: Release | undefined, isGoingBack: boolean) {
+    this.#isGoingBack = isGoingBack;
     this.history = history;
     this.#definitions = definitions;
     this.#recorded = recorded;
@@ -169,6 +179,7 @@ class ReleaseRecorder {
     const [first, ...fields] = allPositions(Position.ofRow(row));
     const identities = new Map<Position, Identity>([[first!, root.identity]]);
     this.#define(root.identity, name, version, false);
+    addDefault(root.identity, { version, since, copy: root.copy, value: undefined });
     for (const owner of new Set(fields.map(({ parent }) => parent!))) {
       const all = (identities.get(owner)!.fields ??= []);
       const defined = Array.from(owner.fields.values(), ({ name: field, path }) => {
@@ -182,6 +193,7 @@ class ReleaseRecorder {
       for (const [field, position] of owner.fields) {
         const { identity, id, copy } = claims.get(field)!;
         const isFirstInVersion = !all.some((one) => one.version >= version && hasName(one, field));
+        if (position.isPlain && this.#recorded === undefined) refuseLoosening(identity, version, prefix + field);
         if (id !== field) ids[position.path] = id;
         if (id !== field && isFirstInVersion) recorded.resultIds = { ...recorded.resultIds, [position.path]: id };
         addDefault(identity, { version, since, copy, value: defaultText(notes.get(position.path) ?? {}) });
@@ -189,7 +201,7 @@ class ReleaseRecorder {
         identities.set(position, identity);
       }
     }
-    recorded.ids = ids;
+    if (!this.#isGoingBack || recorded.since === this.#release) recorded.ids = ids;
     return ids;
   }
 
@@ -206,15 +218,17 @@ class ReleaseRecorder {
     const row = storedShape(definedPart(definition.row));
     const key = 'primaryKey' in definition ? { primaryKey: definition.primaryKey, bare: definition.bare } : {};
     const known = versions.find((one) => one.version === version);
-    if (known !== undefined) return Object.assign(known, { row }, key);
+    if (known !== undefined) return this.#isGoingBack ? known : Object.assign(known, { row }, key);
     versions.push({ version, since: this.#release, resultIds: {}, ids: {}, row, ...key });
     return versions.at(-1)!;
   }
 
   /** @param isKept true for a field that the writer of a file has stored without defining it */
   #define(identity: Identity, name: string, version: number, isKept: boolean): void {
-    if (!isKept) identity.last = this.#release;
-    identity.name = name;
+    if (!this.#isGoingBack || identity.last === undefined) {
+      if (!isKept) identity.last = this.#release;
+      identity.name = name;
+    }
     identity.version = Math.max(identity.version, version);
     this.defined.add(identity);
   }
@@ -237,6 +251,18 @@ function addDefault(
   if (identity.defaults?.some(({ version }) => version === when.version) === true) return;
   const added = { ...when, ...(copy !== undefined && { copy }), ...(value !== undefined && { value }) };
   (identity.defaults ??= []).push(added);
+}
+
+/** Plain data have no fields that the history could apply to. */
+function refuseLoosening(identity: Identity, version: number, path: string): void {
+  const hasHistory = ({ fields = [] }: Identity): boolean =>
+    fields.some(
+      (one) =>
+        one.version === version && (one.ids.length > 1 || 'dropped' in one || 'defaults' in one || hasHistory(one)),
+    );
+  if (!hasHistory(identity)) return;
+  const reason = `${path}: has renamed, dropped or defaulted fields, so it cannot become plain data`;
+  throw new MemoirError('SchemaIncompatible', `${reason}. Use \`migrate\``, { reasons: [reason] });
 }
 
 /** @param together names that have values side by side */

@@ -1,12 +1,6 @@
 import { MemoirError } from '../../platform/errors.js';
-import {
-  findIdentity,
-  hasName,
-  numberedId,
-  type Identity,
-  type RootIdentity,
-  type SchemaHistory,
-} from './schema-history.js';
+import { isRoot, mergeIdentities } from './merge-identities.js';
+import { findIdentity, findNamed, hasName, numberedId, type Identity, type SchemaHistory } from './schema-history.js';
 
 /** A name that a release defines, among its siblings. */
 export interface Defined {
@@ -37,7 +31,7 @@ export interface Siblings<I extends Identity> {
  * Finds or creates the identity of each defined name, and applies the aliases. Two names get the same identity only if
  * they were recorded with different ones, which a later release has merged.
  *
- * @throws `SchemaIncompatible` if a name is given up and taken over at once
+ * @throws `SchemaIncompatible` for a merge or a swap that cannot be applied
  */
 export function claimNames<I extends Identity>(
   siblings: Siblings<I>,
@@ -50,53 +44,63 @@ export function claimNames<I extends Identity>(
     claims.set(name, { identity, id: id ?? idFor(name, identity, siblings) });
     claimed.add(identity);
   };
-  const live = (): I[] => siblings.all.filter(({ dropped }) => dropped === undefined);
-  const free = (name: string): I | undefined => live().findLast((one) => !claimed.has(one) && hasName(one, name));
-  for (const { name, recordedId } of defined)
-    if (recordedId !== undefined) claim(name, findIdentity(live(), recordedId), recordedId);
+  const { all } = siblings;
+  const free = (name: string): I | undefined =>
+    findNamed(
+      all.filter((one) => !claimed.has(one)),
+      name,
+    );
+  const isHandedOn = (name: string): boolean => defined.some((one) => one.name !== name && one.aliases.includes(name));
+  const staying = defined.filter((one) => !isHandedOn(one.name) || !takesOver(one, all));
+  for (const { name, recordedId } of defined) {
+    const recorded = recordedId === undefined ? undefined : findIdentity(all, recordedId);
+    if (recorded?.dropped === undefined) claim(name, recorded, recordedId);
+  }
   // A present name goes before a former one, and that before an alias.
-  for (const { name } of defined) if (free(name)?.name === name) claim(name, free(name));
-  for (const { name } of defined) claim(name, free(name));
+  for (const { name } of staying) if (free(name)?.name === name) claim(name, free(name));
+  for (const { name } of staying) claim(name, free(name));
   for (const { name, aliases } of defined) for (const alias of aliases) claim(name, free(alias));
   for (const { name } of defined.filter((one) => !claims.has(one.name))) {
-    siblings.all.push(siblings.create(name));
-    claim(name, siblings.all.at(-1));
+    all.push(siblings.create(name));
+    claim(name, all.at(-1));
   }
-  for (const { name, aliases } of defined) {
-    const own = claims.get(name)!;
-    for (const alias of aliases.filter((one) => !hasName(own.identity, one))) {
-      const other = free(alias);
-      const taken = live().findLast((one) => hasName(one, alias));
-      const heir = defined.find((one) => one.name !== name && one.aliases.includes(name));
-      // Only fields are copied.
-      const hasEffect = other !== undefined || !isRoot(own.identity);
-      if (heir && hasEffect && wereSiblings(own.identity, taken) && !isCopy(claims.get(heir.name)!.identity))
-        throw chainError(siblings.prefix, [alias, name, heir.name]);
-      if (other !== undefined) merge(other, own.identity, siblings);
-      else if (taken !== undefined) own.copy ??= taken.ids[0]!;
-      // Files that the history does not know may have it.
-      else if (findIdentity(siblings.all, alias) === undefined) own.identity.ids.unshift(alias);
+  for (const one of defined) {
+    const own = claims.get(one.name)!;
+    // An older version of memoir may have written the name in both of its meanings.
+    const mayMerge = isRoot(own.identity) || !isHandedOn(one.name) || !staying.includes(one);
+    for (const alias of one.aliases.filter((name) => !hasName(own.identity, name))) {
+      const [other, taken] = [free(alias), findNamed(all, alias)];
+      if (other !== undefined && mayMerge) {
+        mergeIdentities(other, own.identity, siblings.history, siblings.prefix);
+        all.splice(all.indexOf(other), 1);
+      } else if (taken !== undefined) {
+        if (!staying.includes(one)) throw swapError(siblings.prefix, one.name, alias);
+        own.copy ??= taken.ids[0]!;
+      } else if (findIdentity(all, alias) === undefined) {
+        // Files that the history does not know may have it.
+        own.identity.ids.unshift(alias);
+      }
     }
   }
   return claims;
 }
 
-/** True if both were last defined by the same release. */
-function wereSiblings(one: Identity, other: Identity | undefined): boolean {
-  return one.last !== undefined && one.last === other?.last;
+/** True if a name is about to mean what one of its aliases has meant so far. */
+function takesOver({ name, aliases }: Defined, all: readonly Identity[]): boolean {
+  const holder = findNamed(all, name);
+  if (holder?.last === undefined || isCopy(holder)) return false;
+  return aliases.some((alias) => !hasName(holder, alias) && (findNamed(all, alias)?.last ?? -1) >= holder.last!);
 }
 
+/** True if an alias of it was recorded as a copy, as on a log that has begun with swapped names. */
 function isCopy({ defaults = [] }: Identity): boolean {
   return defaults.some(({ copy }) => copy !== undefined);
 }
 
-function chainError(prefix: string, names: readonly string[]): MemoirError {
-  const [first, second, third] = names.map((name) => prefix + name);
-  const reason = `${second} is renamed to ${third}, and ${first} to ${second}, at once`;
-  const advice = `Rename ${second} in one release, and give ${first} a name that has not been used`;
-  return new MemoirError('SchemaIncompatible', `${reason}, which would mix their data. ${advice}`, {
-    reasons: [reason],
-  });
+/** With the same schema as before, nothing tells whether the stored rows are from before the swap. */
+function swapError(prefix: string, name: string, alias: string): MemoirError {
+  const reason = `${prefix}${name} and ${prefix}${alias} cannot swap names in a release that changes nothing else`;
+  return new MemoirError('SchemaIncompatible', `${reason}. Use \`migrate\``, { reasons: [reason] });
 }
 
 /** The id of a name in an identity. If it has none, it gets one that no sibling has ever had. */
@@ -109,39 +113,4 @@ function idFor<I extends Identity>(name: string, identity: I, { all, history }: 
   }
   if (id !== name || (identity.name !== name && identity.version > 0)) history.needsIds = true;
   return id;
-}
-
-/** Makes an identity a part of another one. */
-function merge<I extends Identity>(older: I, newer: I, { all, history }: Siblings<I>): void {
-  all.splice(all.indexOf(older), 1);
-  mergeInto(older, newer);
-  history.merges++;
-  history.needsIds = true;
-}
-
-function mergeInto(older: Identity, newer: Identity): void {
-  const added = older.ids.filter((id) => !newer.ids.includes(id));
-  // The values of a name that had been removed are stale.
-  const wasRemoved = (newer.last ?? -1) < (older.last ?? -1);
-  newer.ids = wasRemoved ? [...newer.ids, ...added] : [...added, ...newer.ids];
-  if (wasRemoved) newer.last = older.last!;
-  newer.version = Math.max(older.version, newer.version);
-  if (older.defaults !== undefined) newer.defaults = onePerVersion(older.defaults, newer.defaults ?? []);
-  for (const field of older.fields ?? []) {
-    const fields = (newer.fields ??= []);
-    const same = fields.find(({ ids }) => ids.some((id) => field.ids.includes(id)));
-    if (same === undefined) fields.unshift(field);
-    else mergeInto(field, same);
-  }
-  if (!isRoot(older) || !isRoot(newer)) return;
-  newer.definitions = [...older.definitions, ...newer.definitions].sort((a, b) => a[1] - b[1]);
-  newer.versions = onePerVersion(older.versions, newer.versions);
-}
-
-function isRoot(identity: Identity): identity is RootIdentity {
-  return 'versions' in identity;
-}
-
-function onePerVersion<A extends { readonly version: number }>(older: readonly A[], newer: readonly A[]): A[] {
-  return [...older.filter(({ version }) => !newer.some((one) => one.version === version)), ...newer];
 }

@@ -1,4 +1,4 @@
-import { findIdentity, hasName, type Identity, type SchemaHistory } from './schema-history.js';
+import { findIdentity, findNamed, type Identity, type SchemaHistory } from './schema-history.js';
 
 /** The option `drop`: paths of tables, event types and fields, or all tables and fields of tables. */
 export type Drop = readonly string[] | 'all';
@@ -31,13 +31,11 @@ function dropUndefined(siblings: readonly Identity[], parts: DropParts): void {
 
 /** Returns false if nothing has this path. A name can contain dots. */
 function dropPath(path: string, siblings: readonly Identity[], parts: DropParts): boolean {
-  const named = (name: string): Identity | undefined =>
-    siblings.findLast((one) => one.dropped === undefined && hasName(one, name));
-  const whole = named(path);
+  const whole = findNamed(siblings, path);
   if (whole !== undefined && !parts.defined.has(whole)) end(whole, parts);
   if (whole !== undefined) return true;
   return [...path.matchAll(/\./g)].some(({ index }) =>
-    dropPath(path.slice(index + 1), named(path.slice(0, index))?.fields ?? [], parts),
+    dropPath(path.slice(index + 1), findNamed(siblings, path.slice(0, index))?.fields ?? [], parts),
   );
 }
 

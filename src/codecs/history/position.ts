@@ -18,6 +18,7 @@ export class Position {
   readonly #parent: Position | undefined;
   /** The types of the objects here. */
   readonly #records = new Set<RecordShape>();
+  #isPlain = false;
   #fields: ReadonlyMap<string, Position> | undefined;
 
   private constructor(parent: Position | undefined, definitions: readonly FieldShape[], names: NamedShapes) {
@@ -36,6 +37,11 @@ export class Position {
 
   get parent(): Position | undefined {
     return this.#parent;
+  }
+
+  /** True if it has plain data, and no objects with defined fields. */
+  get isPlain(): boolean {
+    return this.#isPlain && this.#records.size === 0;
   }
 
   /** The position that has the fields of an object here: this one, or one around it if the type is recursive. */
@@ -74,6 +80,7 @@ export class Position {
     if (visited.has(shape)) return;
     visited.add(shape);
     if (shape.kind === 'record') this.#records.add(shape);
+    else if (shape.kind === 'plain') this.#isPlain = true;
     else if (shape.kind === 'list' || shape.kind === 'map') this.#collect(shape.item, visited);
     else if (shape.kind === 'tuple') for (const item of shape.items) this.#collect(item, visited);
     else if (shape.kind === 'union') for (const branch of shape.branches) this.#collect(branch, visited);

@@ -120,6 +120,12 @@ export function hasName({ ids }: Identity, name: string): boolean {
   return ids.some((id) => id === name || nameOfId(id) === name);
 }
 
+/** The identity that a name means now. A present name goes before a former one. */
+export function findNamed<I extends Identity>(siblings: readonly I[], name: string): I | undefined {
+  const live = siblings.filter((one) => one.dropped === undefined && hasName(one, name));
+  return live.findLast((one) => one.name === name) ?? live.at(-1);
+}
+
 /** True if the first history is an earlier state of the second one. */
 export function precedes(older: SchemaHistory, newer: SchemaHistory): boolean {
   return older.releases.every(({ schema }, i) => schema === newer.releases[i]?.schema);

@@ -7,25 +7,44 @@ const users = (fields: z.ZodRawShape, renames: Record<string, string> = {}) => {
   const options = Object.entries(renames).map(([name, alias]) => [name, { aliases: [alias] }] as const);
   return { tables: { users: rowsWith(fields, { fields: Object.fromEntries(options) }) } };
 };
-const refusal = { code: 'SchemaIncompatible', message: expect.stringContaining('at once') as unknown };
+const refusal = (words: string) => ({ code: 'SchemaIncompatible', message: expect.stringContaining(words) as unknown });
 
-describe('a name that is given up and taken over at once', () => {
-  it.each([
-    ['in a chain of renames', users({ y: text, z: text }, { y: 'x', z: 'y' })],
-    ['in a swap', users({ x: text, y: text }, { x: 'y', y: 'x' })],
-  ])('is refused %s', async (_, second) => {
-    const { run } = releaseFolder();
-    const [first, row] = [users({ x: text, y: text }), { id: 'a', x: 'X', y: 'Y' }];
+describe('a name that is given up and taken over', () => {
+  const [first, row] = [users({ x: text, y: text }), { id: 'a', x: 'X', y: 'Y' }];
+
+  it.each([false, true])('has its meaning in each release; snapshots: %s', async (snapshots) => {
+    const { run } = releaseFolder(snapshots);
     await run(first, put('users', row));
-    await expect(run(second)).rejects.toMatchObject(refusal);
+    await run(users({ y: text, z: text }, { y: 'x', z: 'y' }), put('users', { id: 'b', y: '1', z: '2' }));
+    expect(await run(first, rowsOf('users'))).toEqual([row, { id: 'b', x: '1', y: '2' }]);
+    const rows = [
+      { id: 'a', y: 'X', z: 'Y' },
+      { id: 'b', y: '1', z: '2' },
+    ];
+    expect(await run(users({ y: text, z: text, v: text }, { y: 'x', z: 'y' }), rowsOf('users'))).toEqual(rows);
+    expect(await run(users({ y: text, z: text, w: text }), rowsOf('users'))).toEqual(rows);
+  });
+
+  it('is refused in a swap that leaves the schema as it was', async () => {
+    const { run } = releaseFolder();
+    await run(first, put('users', row));
+    await expect(run(users({ x: text, y: text }, { x: 'y', y: 'x' }))).rejects.toMatchObject(refusal('swap'));
     expect(await run(first, rowsOf('users'))).toEqual([row]);
   });
 
-  it('is refused for tables', async () => {
+  it('can be that of a table', async () => {
     const { run } = releaseFolder();
-    await run({ tables: { x: rowsWith(), y: rowsWith() } }, put('x', { id: 'a' }));
+    await run({ tables: { x: rowsWith(), y: rowsWith() } }, put('x', { id: 'of x' }), put('y', { id: 'of y' }));
     const tables = { y: rowsWith({}, { aliases: ['x'] }), z: rowsWith({}, { aliases: ['y'] }) };
-    await expect(run({ tables })).rejects.toMatchObject(refusal);
+    expect(await run({ tables }, rowsOf('y'))).toEqual([{ id: 'of x' }]);
+    expect(await run({ tables }, rowsOf('z'))).toEqual([{ id: 'of y' }]);
+  });
+
+  it('is not swapped for tables on a log that has begun with these aliases', async () => {
+    const { run } = releaseFolder();
+    const tables = { x: rowsWith({}, { aliases: ['y'] }), y: rowsWith({}, { aliases: ['x'] }) };
+    await run({ tables }, put('x', { id: 'of x' }));
+    expect(await run({ tables: { ...tables, z: rowsWith() } }, rowsOf('x'))).toEqual([{ id: 'of x' }]);
   });
 
   it('is no conflict on a log that has begun with these aliases', async () => {
@@ -37,6 +56,36 @@ describe('a name that is given up and taken over at once', () => {
     await run(users({ x: text, y: text }, swap), put('users', row));
     expect(await run(users({ x: text, y: text, z: text }, swap), rowsOf('users'))).toEqual([row]);
   });
+});
+
+describe('a merge of two tables is refused if they differ in', () => {
+  const withRole = (role: string) => rowsWith({ role: text }, { fields: { role: { default: role } } });
+  const plain = rowsWith({ role: text });
+  it.each([
+    ['steps', { tables: { a: plain, b: plain }, migrate: { a: { 2: (row: object) => row } } }],
+    ['the default of role', { tables: { a: withRole('admin'), b: withRole('guest') } }],
+    ['the drop of role', { tables: { a: plain, b: rowsWith() }, drop: ['b.role'] }],
+  ])('%s', async (words, second) => {
+    const { run } = releaseFolder();
+    await run({ tables: { a: plain, b: plain } }, put('b', { id: '1' }));
+    await run(second);
+    const merged = { ...second, tables: { a: rowsWith({ role: text }, { aliases: ['b'] }) } };
+    await expect(run(merged)).rejects.toMatchObject(refusal(words));
+  });
+});
+
+it('refuses to turn an object with a renamed field into plain data', async () => {
+  const { run } = releaseFolder();
+  await run(users({ look: z.object({ colour: text }) }), put('users', { id: 'a', look: { colour: 'red' } }));
+  await run(users({ look: z.object({ color: text }) }, { 'look.color': 'colour' }));
+  await expect(run(users({ look: z.looseObject({ color: text }) }))).rejects.toMatchObject(refusal('plain data'));
+});
+
+it('prefers a written value to the default that a snapshot has for its new name', async () => {
+  const { run } = releaseFolder(true);
+  await run(users({ name: text }), put('users', { id: 'a', name: 'Ada' }));
+  await run({ tables: { users: rowsWith({ title: text }, { fields: { title: { default: '' } } }) } });
+  expect(await run(users({ title: text }, { title: 'name' }), rowsOf('users'))).toEqual([{ id: 'a', title: 'Ada' }]);
 });
 
 it('prefers the renamed field to the stale values of a removed one with its new name', async () => {
