@@ -63,14 +63,28 @@ export class Releases {
   }
 
   /**
-   * Begins with the history of a snapshot that replaces other data. Later releases of its log still apply to it, unless
-   * it is of this very release: then all that they have dropped comes back.
+   * Begins with the history of a snapshot that replaces other data. The history of their log still applies to it, unless
+   * it is of this very release and later ones have dropped something, which then comes back.
    */
   startInPlaceOf(present: Releases, snapshot: StoreSchema): void {
     this.start([snapshot]);
-    const isOwn = this.#place().firstWithSchema < this.#stored.releases.length;
-    const { history } = present.#place();
-    if (!isOwn && precedes(this.#stored, history)) this.#use(history, history.releases.length);
+    const own = this.#place();
+    const { history, ids, release } = present.#place();
+    const { releases } = history;
+    const identities = withFields([...history.tables, ...history.events]);
+    const isOwn = own.firstWithSchema < this.#stored.releases.length;
+    const hasLaterDrop = identities.some(({ dropped = -1 }) => dropped > release);
+    const addsToRecord =
+      releases.length > this.#stored.releases.length &&
+      (snapshot.record?.history.releases ?? []).every(({ options }, i) => options === releases[i]!.options);
+    if (isOwn && (!addsToRecord || hasLaterDrop || JSON.stringify(ids) !== JSON.stringify(own.ids))) return;
+    // A snapshot without a record can be of any release, also of one whose files are gone.
+    const isOfLog =
+      snapshot.record === undefined
+        ? releases.some(({ schema }) => schema === this.#stored.releases[0]!.schema) ||
+          (releases.length > 1 && identities.some((one) => one.ids.length > 1))
+        : precedes(this.#stored, history);
+    if (isOfLog) this.#use(history, releases.length);
   }
 
   /** Other definitions on the data as they are before the `drop` of this release. */
@@ -160,6 +174,10 @@ export class Releases {
     const beforeDrop = addRelease(this.#stored, { ...own, drop: [] });
     return withDrop ? addRelease(beforeDrop.history, own, isIncomplete) : beforeDrop;
   }
+}
+
+function withFields(identities: readonly Identity[]): Identity[] {
+  return identities.flatMap((one) => [one, ...withFields(one.fields ?? [])]);
 }
 
 /** A table that is added at run time is recorded as a release of its own. */
