@@ -1,6 +1,8 @@
+import { findIdentity } from '../../codecs/history/schema-history.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { BatchToUndo } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
+import { unknownTypesBeside } from '../../log/format/event-coder.js';
 import { handOutBatch } from '../../log/hand-out.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
@@ -67,6 +69,7 @@ export function undoTransaction(
     body: (tx) => {
       if (read !== undefined && lastErasure({ metadata: parts.pending }) > read.readAt) throw erasedError(undoes);
       const { batch: stored, isPartial } = read ?? readBatch(parts, undoes);
+      refuseUnknownEvents(parts, stored);
       const batch = parts.erasures.scrubbed(stored);
       if (batch.events.length > 0 && compensate === undefined) throw eventsError(batch);
       const truncated = compensate === undefined ? truncatedStream(batch.changes) : undefined;
@@ -107,6 +110,18 @@ function readBatch({ retained, committer, metadata }: UndoParts, offset: number)
   if (offset < retained.floor) throw compactedError(retained, offset);
   if (offset < retained.memory.floor) return runStepsNow(retained.archive!.batchToUndo(offset, SYNC));
   return { batch: committer.find(offset)!, isPartial: metadata.partial.has(offset) };
+}
+
+/** `compensate` cannot make up for events that it does not get. */
+function refuseUnknownEvents({ settings }: UndoParts, { offset, events }: AnyBatch): void {
+  for (const id of unknownTypesBeside(events)) {
+    const type = findIdentity(settings.releases?.of().history.events, id);
+    if (type?.dropped !== undefined) continue;
+    const event = type?.name ?? id;
+    const reason = `batch ${offset} emitted ${event}, which this release does not define`;
+    const message = `${reason}: undo it with a release that does, or name the type in \`drop\``;
+    throw new MemoirError('SchemaIncompatible', message, { offset, event, reasons: [reason], reason: 'ReleaseTooOld' });
+  }
 }
 
 function erasedError(offset: number): MemoirError {

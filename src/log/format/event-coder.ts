@@ -27,6 +27,13 @@ export function skippedBeside(events: readonly AnyEvent[]): readonly SkippedEven
   return skipped.get(events);
 }
 
+const unknownTypes = new WeakMap<readonly AnyEvent[], Set<string>>();
+
+/** The ids of the types of the events that a decoded batch lacks, in a stream or not, unless they are dropped. */
+export function unknownTypesBeside(events: readonly AnyEvent[]): Iterable<string> {
+  return unknownTypes.get(events) ?? [];
+}
+
 /**
  * Encodes the events of a batch: an Avro array of a union by type, each a record of the event's data and its position
  * in a stream, or null.
@@ -111,6 +118,7 @@ export class EventDecoder {
     const position = isInStream ? from.long() : undefined;
     if (position !== undefined && position < 1)
       throw new ValueError('Damaged', `has an event at position ${position} of a stream, before byte ${from.at}`);
+    if (unknownId !== undefined) unknownTypes.set(events, new Set(unknownTypes.get(events)).add(unknownId));
     if (type !== undefined) events.push({ type, data, stream, position });
     else if (stream !== undefined) this.#skip({ stream, position: position!, id: unknownId }, events);
   }
