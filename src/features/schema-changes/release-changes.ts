@@ -2,6 +2,7 @@ import type { CurrentRowSchema, CurrentTableSchema } from '../../codecs/evolutio
 import { EVENTS_TABLE } from '../../codecs/evolution/event-rows.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { definedPart } from '../../codecs/history/digests.js';
+import { notesOf } from '../../codecs/history/field-notes.js';
 import type { PlacedDefinition } from '../../codecs/history/placed-definition.js';
 import type { Position } from '../../codecs/history/position.js';
 import type { Identity, Kind } from '../../codecs/history/schema-history.js';
@@ -10,6 +11,7 @@ import { fromEnumValue } from '../../codecs/shapes/enum-value.js';
 import { dereference } from '../../codecs/shapes/named-shapes.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import { show } from '../../platform/errors.js';
+import { lostInBranches } from './branch-changes.js';
 
 /**
  * What becomes of the release before. `safe`: it works, and loses nothing. `limited`: it works within the limit that
@@ -33,25 +35,31 @@ export function changeOf(description: string, safety: Safety = 'safe', note?: st
 }
 
 const DROP_NOTE = 'its values are gone for good: the older release finds it empty, and stops if it is running';
+const NEEDED_NOTE = 'the older release needs it, and is refused once a row lacks it';
 const MERGE_NOTE = 'the older release defines both, and is refused';
 
 /**
- * What the current definitions change, compared with the stored ones.
+ * What the current definitions change, compared with the stored ones, and which changes look like renames.
  *
  * @param since the first release of the history that the log does not have yet
  */
-export function releaseChanges(mapping: SchemaMapping, since: number): readonly ReleaseChange[] {
+export function releaseChanges(
+  mapping: SchemaMapping,
+  since: number,
+): { readonly changes: readonly ReleaseChange[]; readonly warnings: readonly string[] } {
   const { written, today } = mapping;
   const hasStreams = ({ tables }: typeof written): boolean => tables.some(({ name }) => name === EVENTS_TABLE);
   const streams = changeOf('keeps streams as state', 'unsafe', 'a release without `streamsAsState` is refused');
   const comparison = new Comparison(mapping, since);
   comparison.compare('tables', 'table');
   comparison.compare('events', 'event type');
-  return [...comparison.changes, ...(hasStreams(today) && !hasStreams(written) ? [streams] : [])];
+  if (hasStreams(today) && !hasStreams(written)) comparison.changes.push(streams);
+  return comparison;
 }
 
 class Comparison {
   readonly changes: ReleaseChange[] = [];
+  readonly warnings: string[] = [];
   readonly #mapping: SchemaMapping;
   readonly #since: number;
 
@@ -66,9 +74,11 @@ class Comparison {
       !one.name.startsWith('memoir.') && !(one as CurrentTableSchema).isDerived;
     const successorOf = ({ name }: RowSchema) => (kind === 'tables' ? mapping.tableOf(name) : mapping.eventOf(name));
     const stored: readonly RowSchema[] = mapping.written[kind] ?? [];
+    const added: string[] = [];
     for (const now of (mapping.today[kind] ?? []).filter(isOwn)) {
       const olds = stored.filter((old) => successorOf(old) === now);
       const [old] = olds;
+      if (old === undefined && now.aliases.length === 0) added.push(now.name);
       if (old === undefined && kind === 'tables') this.#add(`adds the table ${now.name}`);
       else if (old === undefined)
         this.#add(`adds the event type ${now.name}`, 'limited', 'the older release does not decide on streams with it');
@@ -80,6 +90,8 @@ class Comparison {
       if (mapping.isDropped(kind, name)) this.#add(`drops the ${noun} ${name}`, 'unsafe', DROP_NOTE);
       else this.#add(`removes the ${noun} ${name}`, 'safe', 'its data are kept; if it is renamed, give `aliases`');
     }
+    const removed = gone.map(({ name }) => name).filter((name) => !mapping.isDropped(kind, name));
+    this.#warnOfRename(noun, removed, added);
     const listed = new Set(gone.map(({ name }) => mapping.identityOf(kind, name)));
     this.#otherDrops(mapping.history[kind], listed, `the ${noun} `);
   }
@@ -96,15 +108,18 @@ class Comparison {
     }
     const writer = this.#mapping.asWritten({ ...old, row: definedPart(old.row) });
     const reader = this.#mapping.asDefined(now);
-    if (old.version === now.version) this.#fields({ name: now.name, writer, reader }, writer.root, reader.root);
+    const sides = { name: now.name, writer, reader, notes: notesOf(now.row, now.name) };
+    if (old.version === now.version) this.#fields(sides, writer.root, reader.root);
   }
 
   #fields(sides: Sides, outer: Position, own: Position): void {
-    const { name, writer, reader } = sides;
+    const { name, writer, reader, notes } = sides;
+    const added: string[] = [];
     const left = new Set(outer.fields.values());
     for (const now of own.fields.values()) {
       const olds = [...left].filter((old) => reader.idsAt(now).includes(writer.idAt(old)));
       for (const old of olds) left.delete(old);
+      if (olds.length === 0 && (notes.get(now.path)?.aliases ?? []).length === 0) added.push(name + now.path);
       if (olds.length === 0) this.#add(`adds the field ${name}${now.path}`);
       else if (olds.length === 1) this.#field(sides, olds[0]!, now);
       else this.#add(`merges ${namesOf(olds)} into the field ${name}${now.path}`, 'unsafe', MERGE_NOTE);
@@ -112,10 +127,18 @@ class Comparison {
     for (const old of left) {
       const field = `the field ${name}${old.path}`;
       if (writer.identityAt(old)?.dropped !== undefined) this.#add(`drops ${field}`, 'unsafe', DROP_NOTE);
-      else if (isRequired(old, writer))
-        this.#add(`removes ${field}`, 'limited', 'the older release needs it, and is refused once a row lacks it');
+      else if (isRequired(old, writer)) this.#add(`removes ${field}`, 'limited', NEEDED_NOTE);
       else this.#add(`removes ${field}`, 'safe', 'its values are kept; if it is renamed, give `aliases`');
     }
+    for (const old of lostInBranches(writer, outer, reader, own))
+      if (!left.has(old) && isRequired(old, writer))
+        this.#add(`no longer requires the field ${name}${old.path} in a branch of its union`, 'limited', NEEDED_NOTE);
+    const removed = [...left].filter((old) => writer.identityAt(old)?.dropped === undefined);
+    this.#warnOfRename(
+      'field',
+      removed.map(({ path }) => name + path),
+      added,
+    );
     const listed = new Set(Array.from(left, (old) => writer.identityAt(old)));
     this.#otherDrops(reader.identityAt(own)?.fields ?? [], listed, `the field ${name}${own.path}.`);
   }
@@ -130,6 +153,12 @@ class Comparison {
       this.#add(`makes ${field} optional`, 'limited', 'the older release is refused once a row lacks it');
     if (isOptional(old) && !isOptional(now)) this.#add(`makes ${field} required`);
     this.#fields(sides, old, now);
+  }
+
+  #warnOfRename(noun: string, removed: readonly string[], added: readonly string[]): void {
+    if (removed.length === 0 || added.length === 0) return;
+    const change = `removes the ${noun} ${removed.join(', ')} and adds ${added.join(', ')}`;
+    this.warnings.push(`this release ${change}: if this is a rename, add an alias`);
   }
 
   /** Drops of what the release before has not defined either. */
@@ -147,6 +176,7 @@ interface Sides {
   readonly name: string;
   readonly writer: PlacedDefinition;
   readonly reader: PlacedDefinition;
+  readonly notes: ReturnType<typeof notesOf>;
 }
 
 function namesOf(all: readonly { readonly name: string }[]): string {

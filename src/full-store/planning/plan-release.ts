@@ -28,7 +28,7 @@ import { RehearsalLog } from './rehearsal-log.js';
 export interface ReleasePlan {
   /** Why the release cannot open the log, or read a part of its past; empty if it can. */
   readonly problems: readonly string[];
-  /** Aliases and names in `drop` that look like mistakes. They do not count for the verdicts. */
+  /** Aliases, missing aliases and names in `drop` that look like mistakes. They do not count for the verdicts. */
   readonly warnings: readonly string[];
   /** What it changes, compared with the release that has written the log last. */
   readonly changes: readonly ReleaseChange[];
@@ -127,13 +127,14 @@ class Rehearsal {
     const written = await newestStoredSchema(this.#log);
     if (written === undefined) return;
     const mapping = SchemaMapping.of(written, currentSchema(this.#settings));
+    const { changes, warnings } = releaseChanges(mapping, releases!.storedCount);
     this.#changes.push(
-      ...releaseChanges(mapping, releases!.storedCount),
+      ...changes,
       ...constraintChanges(mapping, this.#settings),
       ...effectChanges(releases!.of(), written.record?.release ?? 0),
     );
     const stored = releases!.forReader({ tables: [], events: undefined }).of().history;
-    this.#warnings.push(...nameWarnings(mapping, stored));
+    this.#warnings.push(...nameWarnings(mapping, stored), ...warnings);
   }
 
   async #open(): Promise<void> {

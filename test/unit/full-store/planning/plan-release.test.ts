@@ -155,6 +155,9 @@ it.each<[string, Release]>([
   ['the alias tell of users.phone matches nothing', withPhone(withoutTel, 'tell')],
   ['the alias Payed of Settled matches nothing', { events: { Settled: event(Paid, { aliases: ['Payed'] }) } }],
   ['the alias tel of users.phone is still defined', withPhone(fields, 'tel')],
+  ['users.tel and adds users.phone: if this is a rename, add an alias', withUsers({ ...withoutTel, phone: text })],
+  ['the table notes and adds memos: if this', { tables: { users: first.tables.users, memos: rowsWith() } }],
+  ['the event type Paid and adds Settled: if this', { events: { Settled: Paid } }],
 ])('warns that %s', async (warning, release) => {
   expect((await planOf(release)).warnings).toEqual([expect.stringContaining(warning)]);
 });
@@ -195,4 +198,23 @@ it('reads a shared log while its program runs, and neither appends nor runs effe
   const [handler, last] = [vi.fn(), medium.last];
   const plan = await planRelease({ ...first, ...withUsers(withoutTel), effects: mails(handler), log });
   expect([plan.changes.length, plan.problems, medium.last, handler.mock.calls]).toEqual([1, [], last, []]);
+});
+
+const name = z.string();
+const union = (a: z.ZodRawShape, b: z.ZodRawShape, options?: object) => {
+  const v = z.union([z.object({ k: z.literal('a'), ...a }), z.object({ k: z.literal('b'), ...b })]);
+  return { tables: { users: rowsWith({ v }, options) } };
+};
+const titled = { fields: { 'v.title': { aliases: ['name'] } } };
+
+it.each<[string, string, Release]>([
+  ['renamed in one branch', 'limited', union({ title: name }, { name }, titled)],
+  ['removed from one branch', 'limited', union({}, { name })],
+  ['optional in one branch', 'limited', union({ name: text }, { name })],
+  ['renamed in all branches', 'safe', union({ title: name }, { title: name }, titled)],
+  ['joined by another', 'safe', union({ name, note: text }, { name })],
+])('says that a required field of a union that is %s is %s', async (_what, goingBack, release) => {
+  const { run, log } = releaseFolder();
+  await run(union({ name }, { name }), put('users', { id: '1', v: { k: 'a', name: 'x' } }));
+  expect(await planRelease({ tables: {}, ...release, log })).toMatchObject({ problems: [], goingBack });
 });

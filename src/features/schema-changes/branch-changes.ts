@@ -1,0 +1,46 @@
+import type { PlacedDefinition } from '../../codecs/history/placed-definition.js';
+import type { Position } from '../../codecs/history/position.js';
+import { dereference } from '../../codecs/shapes/named-shapes.js';
+
+interface BranchField {
+  readonly position: Position;
+  readonly optional: boolean;
+  /** Its only value, by which the branch can be told from others. */
+  readonly tag: string | undefined;
+}
+
+/** The fields that a branch of a union has required, and that the same branch now lacks or has as optional. */
+export function lostInBranches(
+  writer: PlacedDefinition,
+  before: Position,
+  reader: PlacedDefinition,
+  after: Position,
+): ReadonlySet<Position> {
+  const olds = branchesOf(before);
+  const lost = branchesOf(after).flatMap((branch) => {
+    const successorOf = (old: BranchField): BranchField | undefined =>
+      branch.find(({ position }) => reader.idsAt(position).includes(writer.idAt(old.position)));
+    const hasSameTag = (old: BranchField): boolean =>
+      old.tag === undefined || (successorOf(old)?.tag ?? old.tag) === old.tag;
+    const lacking = olds
+      .filter((fields) => fields.every(hasSameTag))
+      .map((fields) => fields.filter((old) => !old.optional && successorOf(old)?.optional !== false));
+    // Without tags, any older branch can read it: the closest one counts.
+    return lacking.sort((a, b) => a.length - b.length)[0] ?? [];
+  });
+  const isUnion = olds.length > 1 || after.namesByObject.length > 1;
+  return new Set(isUnion ? lost.map(({ position }) => position) : []);
+}
+
+function branchesOf({ namesByObject, fields }: Position): readonly (readonly BranchField[])[] {
+  return namesByObject.map((names, i) =>
+    names.map((name) => {
+      const position = fields.get(name)!;
+      const earlier = namesByObject.slice(0, i).filter((others) => others.includes(name));
+      const { shape, optional } = position.definitions[earlier.length]!;
+      const type = dereference(shape, position.names);
+      const tag = type.kind === 'enum' && type.values.length === 1 ? JSON.stringify(type.values) : undefined;
+      return { position, optional, tag };
+    }),
+  );
+}
