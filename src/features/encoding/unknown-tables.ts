@@ -35,6 +35,16 @@ export class UnknownTables {
     return this.#tables.size === 0;
   }
 
+  get names(): readonly string[] {
+    return [...this.#tables.keys()];
+  }
+
+  /** @param key in the form that callers use */
+  has(table: string, key: unknown): boolean {
+    const id = toBase64Url(encodeKey(toKey(tupleOf(key), { table, index: PRIMARY })));
+    return this.#tables.get(table)?.rows.has(id) === true;
+  }
+
   /** Sets or deletes the row with a key, in the form that callers use. Returns the row that it replaces. */
   put(of: UnknownTable, given: unknown, row: Row | undefined): Row | undefined {
     const { rows } = this.#tableOf(of);
@@ -60,7 +70,7 @@ export class UnknownTables {
 
   /** @throws `SchemaIncompatible` if a table has rows that only a program with its definition can convert */
   schemas(): readonly KeptSchema[] {
-    return [...this.#tables.keys()].map((name) => this.schemaOf(name));
+    return this.names.map((name) => this.schemaOf(name));
   }
 
   /** The schema of `rowsOf`. @throws as `schemas` */

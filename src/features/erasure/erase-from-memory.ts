@@ -31,7 +31,7 @@ export function* eraseFromMemory(parts: ErasureParts, scrubber: Scrubber, offset
     return changed;
   };
   yield* log.erase(batch, scrubber.mayChange);
-  const isGone = (name: string): boolean => scrubber.isNamedAfter(name);
+  const isGone = (name: string): boolean => scrubber.hasText(name);
   streamIndexOf(log).remove(isGone);
   settings.skippedEvents.forget(isGone);
   for (const metadata of allMetadata) metadata.erase(batch, isGone);

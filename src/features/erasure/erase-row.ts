@@ -105,8 +105,7 @@ async function erase(
   } finally {
     end(true);
   }
-  const notReached = [...(rewrite?.notReached ?? NOT_REACHED)];
-  return { ...receiptOf(attempt, scrubber, scrubber.last), at, files: cloneData(files), notReached };
+  return { ...receiptOf(attempt, scrubber, scrubber.last, rewrite?.notReached), at, files: cloneData(files) };
 }
 
 interface Committed {
@@ -137,7 +136,13 @@ function storedErasure({ request }: ErasureAttempt, prepared: PreparedErasure): 
   return { scrubber: prepared.scrubber, table: request.table.name, reach: (offset) => prepared.reach(offset) };
 }
 
-function receiptOf({ parts, projections }: ErasureAttempt, { findings }: Scrubber, offset: number) {
+function receiptOf(
+  { parts, projections }: ErasureAttempt,
+  { findings, undefinedTables }: Scrubber,
+  offset: number,
+  notReached: readonly string[] = NOT_REACHED,
+) {
+  const tables = Array.from(undefinedTables!.searched, (table) => `the table ${table}, which is not defined here`);
   return {
     offset,
     batches: [...findings.changed].filter((one) => one !== offset).sort((a, b) => a - b),
@@ -146,7 +151,7 @@ function receiptOf({ parts, projections }: ErasureAttempt, { findings }: Scrubbe
     unsure: findings.doubts,
     remaining: cloneData(findings.remaining),
     holders: parts.retention.holders().filter((holder) => holder.kind === 'view' && holder.offset < offset),
-    notReached: [...NOT_REACHED],
+    notReached: [...notReached, ...tables],
   };
 }
 

@@ -18,6 +18,7 @@ import { tablesOf, type ProjectionCorrections } from './projection-corrections.j
 import { Referrers } from './referrers.js';
 import { correctingChanges } from './row-patches.js';
 import { Scrubber } from './scrubber.js';
+import { UndefinedTables } from './undefined-tables.js';
 
 export interface ErasureAttempt {
   readonly parts: ErasureParts;
@@ -44,6 +45,7 @@ export class PreparedErasure {
     this.#input = { texts, patches: referrers.patches, searched: tablesOf(projections.searched) };
     this.#plan = planErasure(parts, request, this.#input);
     this.scrubber = new Scrubber(this.#plan, parts);
+    this.scrubber.undefinedTables = new UndefinedTables(parts, this.scrubber);
     this.scrubber.checkWith(checkReplacements(parts));
     for (const { table, key } of referrers.kept) this.scrubber.findings.addRemaining(table, key);
   }
@@ -67,6 +69,7 @@ export class PreparedErasure {
       const scrubbed = scrubber.batch(batch);
       if (scrubbed !== batch) onChange?.(batch, scrubbed);
     }, scrubber.mayChange);
+    scrubber.undefinedTables!.checkPresent();
     if (history.floor > 1) await prepared.#searchRows();
     await projections.refold(history, scrubber);
     return prepared;

@@ -17,6 +17,7 @@ import { fixedTextsOf } from './fixed-texts.js';
 import { patchedRow, RowPatches, withFields } from './row-patches.js';
 import { changeInline, isInlineName } from './inline-values.js';
 import { SAME_NAMES, type StoredNames, type StoredTable } from './stored-names.js';
+import type { UndefinedTables } from './undefined-tables.js';
 
 /** Changes batches and rows as if the erased values had never been there. */
 export class Scrubber {
@@ -26,6 +27,8 @@ export class Scrubber {
   readonly patches = new RowPatches();
   /** The tables of projections whose rows are searched for the texts, in the states before an offset. */
   readonly searched: Map<string, number>;
+  /** Set for the erasure of a store's own data; replicas and followers see only defined tables. */
+  undefinedTables: UndefinedTables | undefined;
   readonly #plan: ErasurePlan;
   readonly #tables: ErasureParts['engine']['tables'];
   /** The tables of projections. */
@@ -86,9 +89,9 @@ export class Scrubber {
     this.#data.check = check;
   }
 
-  /** True if a name has an old value, such as that of an event stream. */
-  isNamedAfter(name: string): boolean {
-    return this.#data.everywhere.isIn(name);
+  /** True if data, such as the name of an event stream, have a text that is replaced everywhere. */
+  hasText(data: unknown): boolean {
+    return this.#data.everywhere.isIn(data);
   }
 
   /** Replaces the texts that are searched for everywhere. */
@@ -126,8 +129,7 @@ export class Scrubber {
     const table = names.table(stored);
     if (table === undefined) {
       if (names.isDroppedAs(stored, this.#plan.patches[0].table) && this.#isErasedKey(key)) return undefined;
-      if (this.#data.everywhere.isIn(withUnknownFields(row))) this.findings.addRemaining(stored, key);
-      return row;
+      return this.undefinedTables === undefined ? row : this.undefinedTables.row(stored, key, row, names);
     }
     let scrubbed: Row | undefined = row;
     for (const patch of offset < this.last ? this.patches.at(table.name, key, offset) : [])

@@ -28,9 +28,9 @@ export class SnapshotContent implements VerifyingSink {
     const changes = Array.from(this.#rows.keys(), (table) =>
       this.#scrubRows(table, ({ row, of }) => scrubber.row(table, of.keyOf(row), row, offset, names)),
     );
-    const streams = new Map([...metadata!.streams].filter(([name]) => !scrubber.isNamedAfter(name)));
+    const streams = new Map([...metadata!.streams].filter(([name]) => !scrubber.hasText(name)));
     this.metadata = { ...metadata!, streams };
-    this.ids = ids.filter(({ id }) => !scrubber.isNamedAfter(id));
+    this.ids = ids.filter(({ id }) => !scrubber.hasText(id));
     this.newest = newest && scrubber.batch(newest, names);
     const isOtherwiseSame = streams.size === metadata!.streams.size && this.ids.length === ids.length;
     return changes.includes(true) || !isOtherwiseSame || this.newest !== newest;

@@ -63,7 +63,9 @@ export class StoredLogChange implements LogChange {
   readonly entry = (entry: Entry): Uint8Array | undefined => {
     const { offset, body, schema } = entry;
     this.#reach(offset);
-    if (!this.#mayHave(entry, this.#scrubber.mayChange)) return undefined;
+    // What a projection has derived need not have a key or a text.
+    const lacksProjection = this.#scrubber.undefinedTables?.projection !== undefined;
+    if (!lacksProjection && !this.#mayHave(entry, this.#scrubber.mayChange)) return undefined;
     try {
       const { format, names, migrations } = this.#formatOf(schema);
       const batch = format.decoder.decode(body);

@@ -18,6 +18,7 @@ import type { NamesOf } from './row-patches.js';
 export interface StoredNames {
   /** Undefined if it is not defined. */
   readonly table: (stored: string) => StoredTable | undefined;
+  readonly isDropped: (stored: string) => boolean;
   /** True if a stored table is dropped, and had a name of a defined one. */
   readonly isDroppedAs: (stored: string, table: string) => boolean;
   /** @param version that of a row with an event; default: the one that the data define the type with */
@@ -61,6 +62,7 @@ const SAME_FIELDS: StoredFields = { namesOf: (field) => [field], droppedAs: () =
 /** For data that are converted already. */
 export const SAME_NAMES: StoredNames = {
   table: (name) => ({ ...SAME_FIELDS, name, removed: [], isOutdated: false }),
+  isDropped: () => false,
   isDroppedAs: () => false,
   event: (name) => ({ ...SAME_FIELDS, name, isMigrated: false, hasForeignSteps: false, toPresent: withoutInline }),
 };
@@ -70,6 +72,7 @@ export function storedNames(mapping: SchemaMapping): StoredNames {
   const events = new Map<string, StoredEventType>();
   return {
     table: (stored) => tables.get(stored),
+    isDropped: (stored) => mapping.isDropped('tables', stored),
     isDroppedAs: (stored, table) => isDroppedAs(mapping, stored, table),
     event(type, version = mapping.written.events?.find(({ name }) => name === type)?.version ?? 1) {
       const key = `${version} ${type}`;
