@@ -56,7 +56,7 @@ export class DeclaredFields {
   /**
    * The data of an event, in the form in which they are stored.
    *
-   * @throws `SchemaIncompatible` if a migration step would bring a value back
+   * @throws `SchemaIncompatible` if a migration step or an alias would bring a value back
    */
   event(
     { type, data, stream }: AnyEvent,
@@ -81,6 +81,11 @@ export class DeclaredFields {
     const masked = withFields(stored.withoutDropped(data, erased), fields, shape, namesOf);
     if (stored.isMigrated && !equalPlain(stored.toPresent(masked, origin), withFields(present, fields, shape)))
       throw migrationError(type, origin.offset);
+    for (const field of erased.filter((name) => stored.copies?.includes(name))) {
+      const wanted = getOwn(withFields(present, fields, shape), field);
+      if (!equalPlain(getOwn(stored.toPresent(masked, origin), field), wanted))
+        throw copyError(type, field, origin.offset);
+    }
     return masked;
   }
 
@@ -110,6 +115,12 @@ function replacementsFor({ keyFields, fields, from }: PersonalRule, patch: RowPa
   if (erased !== undefined) return [...fields].filter(([name]) => erased.includes(from.get(name) ?? name));
   const keyTexts = keyFields.filter((name) => !fields.has(name) && typeof data[name] === 'string');
   return [...fields, ...keyTexts.map((name): FieldValue => [name, ERASED_TEXT])];
+}
+
+function copyError(event: string, field: string, offset: number): MemoirError {
+  const reason = `event ${event}: in batch ${offset}, ${field} is a copy of the field that its alias names`;
+  const message = `${reason}. Nothing was erased. Declare that field, too, with the same replacement`;
+  return new MemoirError('SchemaIncompatible', message, { event, offset, reasons: [reason] });
 }
 
 function migrationError(event: string, offset: number): MemoirError {

@@ -8,29 +8,38 @@ import { decodeSnapshot, type SnapshotFile } from '../../log/format/snapshot-dec
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../platform/time-slices.js';
+import { isInlineName } from './inline-values.js';
 import type { Scrubber } from './scrubber.js';
 import { SnapshotContent } from './snapshot-content.js';
+import { storedFields } from './stored-names.js';
 
-/** Runs the migration steps on what an erasure is about to write: they must accept it, and bring no value back. */
+/**
+ * Runs the migration steps on what an erasure is about to write: they must accept it, and bring no value back. Nor may
+ * an alias by which one field is a copy of another.
+ */
 export class MigrationCheck {
   readonly #scrubber: Scrubber;
   readonly #table: string;
+  readonly #hasCopies: boolean;
   readonly #readers: SchemaReaders;
   readonly #decoder: BatchDecoder;
 
   private constructor(codec: ByteCodec, mapping: SchemaMapping, scrubber: Scrubber, table: string) {
     this.#scrubber = scrubber;
     this.#table = table;
+    this.#hasCopies = hasCopies(mapping, table);
     this.#readers = migratingReaders(codec, mapping.written, mapping.today, 'the log');
     this.#decoder = new BatchDecoder(this.#readers);
   }
 
-  /** Undefined if no step applies to data of the stored schema. @param table that of the erased row */
+  /** Undefined if no step or copy applies to data of the stored schema. @param table that of the erased row */
   static of(codec: ByteCodec, mapping: SchemaMapping, scrubber: Scrubber, table: string): MigrationCheck | undefined {
     const hasSteps = mapping.written.tables.some(
       ({ name, version }) => version < (mapping.tableOf(name)?.version ?? 0),
     );
-    return hasSteps || mapping.hasEventSteps ? new MigrationCheck(codec, mapping, scrubber, table) : undefined;
+    return hasSteps || mapping.hasEventSteps || hasCopies(mapping, table)
+      ? new MigrationCheck(codec, mapping, scrubber, table)
+      : undefined;
   }
 
   /** @throws `SchemaIncompatible` */
@@ -74,10 +83,27 @@ export class MigrationCheck {
   }
 
   #rowError({ what, advice, offset }: Place): MemoirError {
-    const reason = `${this.#table}: rows of ${what} are from before a migration step that changes the field or the key`;
-    const message = `${reason}. Erase the whole row, if its key has stayed the same, or ${advice}`;
+    const hasFields = this.#scrubber.patches.all[0]!.fields !== undefined;
+    const copy = hasFields && this.#hasCopies ? ', or an alias that copies a field' : '';
+    const changed = hasFields ? 'the field or the key' : 'the key';
+    const reason = `${this.#table}: rows of ${what} are from before a migration step that changes ${changed}${copy}`;
+    const ways = [
+      copy && 'Give the field and its copy the same value. ',
+      hasFields ? 'Erase the whole row, if its key has stayed the same, or' : 'To erase the row,',
+    ];
+    const message = `${reason}. Nothing was erased. ${ways.join('')} ${advice}`;
     return new MemoirError('SchemaIncompatible', message, { table: this.#table, offset, reasons: [reason] });
   }
+}
+
+/** True if stored rows of a table lack a field that is a copy of another one. */
+function hasCopies(mapping: SchemaMapping, table: string): boolean {
+  return mapping.written.tables.some((stored) => {
+    const now = mapping.tableOf(stored.name);
+    if (now?.name !== table) return false;
+    const { copies, namesOf } = storedFields(mapping.asWritten(stored), mapping.asDefined(now));
+    return copies!.some((field) => namesOf(field).every(isInlineName));
+  });
 }
 
 interface Place {

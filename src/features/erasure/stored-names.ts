@@ -34,6 +34,8 @@ export interface StoredFields {
   readonly withoutDropped: (data: Row, fields: readonly string[]) => Row;
   /** True if the writer defined a field that is dropped now, to which the present codec does not apply. */
   readonly hasDropped?: boolean;
+  /** The defined fields that get the value of another field in data that were written without them. */
+  readonly copies?: readonly string[];
   /** Those of the stored data; undefined if they are the present ones. */
   readonly fixed?: FixedTexts;
 }
@@ -143,6 +145,9 @@ export function storedFields(
     namesOf,
     droppedAs,
     withoutDropped: (data, fields) => withoutValues(data, fields.flatMap(droppedAs), writer),
+    copies: [...reader.root.fields.values()]
+      .filter((one) => reader.copiedIdsAt(one).length > 0)
+      .map(({ name }) => name),
     hasDropped: allPositions(writer.root).some((position) => writer.identityAt(position)?.dropped !== undefined),
     fixed: fixedTextsOf(writer.row),
   };

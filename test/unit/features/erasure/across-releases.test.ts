@@ -77,6 +77,46 @@ describe.each([
     ]);
   });
 
+  it('of a field that is a copy by an alias, or its source, is refused unless both get the same value', async () => {
+    const { run, bytes } = releaseFolder(snapshots);
+    await run(users({ mail: text }), put('users', { id: 'u1', mail: 'SECRET' }));
+    const newer = users({ mail: text, login: text }, { fields: { login: { aliases: ['mail'] } } });
+    for (const fields of [{ login: 'gone' }, { mail: 'gone' }, { mail: 'none', login: 'gone' }])
+      await expect(run(newer, erase({ fields }))).rejects.toThrow('Give the field and its copy the same value');
+    await run(newer, erase({ fields: { mail: 'gone', login: 'gone' } }));
+    expect(bytes()).not.toContain('SECRET');
+    expect(await run(newer, rowsOf('users'))).toEqual([{ id: 'u1', mail: 'gone', login: 'gone' }]);
+  });
+
+  it('is refused if a declared field is a copy by an alias, until its source is declared, too', async () => {
+    const { run, bytes } = releaseFolder(snapshots);
+    const Sent = z.object({ who: z.string(), mail: z.string() });
+    await run(
+      { ...users({}), events: { Sent } },
+      put('users', { id: 'u1' }),
+      emit('Sent', { who: 'u1', mail: 'SECRET' }),
+    );
+    const declaring = (fields: { to: string; mail?: string }) => {
+      const personal = { table: 'users', key: 'who', fields } as const;
+      const options = { fields: { to: { aliases: ['mail'] } }, personal };
+      return { ...users({}), events: { Sent: event(Sent.extend({ to: z.string() }), options) } };
+    };
+    await expect(run(declaring({ to: 'gone' }), erase())).rejects.toThrow('Declare that field, too');
+    const both = declaring({ to: 'gone', mail: 'gone' });
+    await run(both, erase());
+    expect(bytes()).not.toContain('SECRET');
+    expect(await run(both, dataIn('s'))).toEqual([{ who: 'erased', mail: 'gone', to: 'gone' }]);
+  });
+
+  it('of a row whose key was migrated is refused, and does not advise to erase the whole row', async () => {
+    const { run } = releaseFolder(snapshots);
+    await run(users({}), put('users', { id: '1' }));
+    const migrate = { users: { 2: ({ id }: { id: string }) => ({ id: `u${id}` }) } };
+    await expect(run({ ...users({}), migrate }, erase())).rejects.toThrow(
+      /changes the key. Nothing was erased. To erase/,
+    );
+  });
+
   it('reaches unknown fields of events in the state', async () => {
     const { run, bytes } = releaseFolder(snapshots);
     const withType = (Sent: z.ZodType) => ({ ...users({ name: text }), streamsAsState: true, events: { Sent } });
