@@ -34,13 +34,13 @@ export interface DataScrubberParts {
 export class DataScrubber {
   /** The texts that are replaced in all data that declare nothing. */
   readonly everywhere: TextReplacer;
+  /** All texts, which are replaced in data that are about the erased row. */
+  readonly all: TextReplacer;
   /** Set until it is certain that all replaced data are valid. */
   check: ReplacementCheck | undefined;
   readonly #events: ReadonlyMap<string, EventDefinition>;
   readonly #findings: Findings;
   readonly #declared: DeclaredFields;
-  /** All texts, which are replaced in data that are about the erased row. */
-  readonly #all: TextReplacer;
   readonly #chosen: TextReplacer;
   /** The texts that are not replaced everywhere, by the reason. */
   readonly #doubtful: readonly (readonly [ErasureDoubt['reason'], TextReplacer])[];
@@ -53,7 +53,7 @@ export class DataScrubber {
     this.#findings = findings;
     this.#declared = new DeclaredFields(patches, settings.personalMeta);
     this.everywhere = replacer(({ isEverywhere }) => isEverywhere);
-    this.#all = replacer(() => true);
+    this.all = replacer(() => true);
     this.#chosen = replacer(({ isChosen }) => isChosen);
     this.#doubtful = [
       ['shared', replacer(({ isShared }) => isShared)],
@@ -72,7 +72,7 @@ export class DataScrubber {
 
   /** True if the id of a batch, or the name of a stream, has an old text and goes. */
   isGone(name: string | undefined, place: Place): boolean {
-    if (name === undefined || !this.#all.occursIn(name)) return false;
+    if (name === undefined || !this.all.occursIn(name)) return false;
     if (this.everywhere.isIn(name)) return true;
     this.#listKept(name, WITHOUT_CODEC, place);
     return false;
@@ -127,10 +127,10 @@ export class DataScrubber {
 
   /** @param context true if the data are about the erased row; otherwise, what may show that they are */
   #searched<A>(data: A, fixed: FixedTexts, context: true | readonly unknown[], place: Place): A {
-    if (!this.#all.occursIn(data, fixed)) return data;
+    if (!this.all.occursIn(data, fixed)) return data;
     const isAbout = context === true || this.everywhere.isIn(context, fixed) || this.#keys.isIn(context, fixed);
     const certain = this.everywhere.replace(data, fixed);
-    const replaced = isAbout ? this.#all.replace(data, fixed) : certain;
+    const replaced = isAbout ? this.all.replace(data, fixed) : certain;
     for (const [reason, texts] of isAbout ? this.#doubtful : [])
       if (texts.isIn(certain, fixed)) this.#findings.addDoubt({ ...place, reason, isReplaced: true });
     this.#listKept(replaced, fixed, place);
@@ -148,7 +148,7 @@ export class DataScrubber {
   /** Lists old texts that stay. */
   #listKept(data: unknown, fixed: FixedTexts, place: Place): void {
     const reasons = this.#doubtful.flatMap(([reason, texts]) => (texts.isIn(data, fixed) ? [reason] : []));
-    if (this.everywhere.occursIn(data, fixed) || (reasons.length === 0 && this.#all.occursIn(data, fixed)))
+    if (this.everywhere.occursIn(data, fixed) || (reasons.length === 0 && this.all.occursIn(data, fixed)))
       reasons.push('spared');
     for (const reason of reasons) this.#findings.addDoubt({ ...place, reason, isReplaced: false });
   }

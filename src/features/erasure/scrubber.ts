@@ -149,7 +149,7 @@ export class Scrubber {
   /** In the erased row, old texts also go from the fields that are not defined: no caller could name those. */
   #patched(row: Row, patch: RowPatch, table: StoredTable): Row {
     const { name, namesOf, droppedAs, withoutDropped, removed, fixed } = table;
-    const { everywhere } = this.#data;
+    const { all } = this.#data;
     const isErasedRow = patch === this.patches.all[0];
     const erased = patch.where === undefined ? patch.fields!.map(([field]) => field) : [];
     const replaced = [...erased.flatMap(namesOf), ...erased.flatMap(droppedAs)];
@@ -166,13 +166,13 @@ export class Scrubber {
         : [];
       return withFields(
         patched,
-        others.map((one) => [one, everywhere.replace(patched[one], fixed)]),
+        others.map((one) => [one, all.replace(patched[one], fixed)]),
         undefined,
       );
     };
     const nested = (value: unknown, field: string): unknown => {
       if (replaced.includes(field)) return undefined;
-      return isErasedRow ? everywhere.replace(value) : value;
+      return isErasedRow ? all.replace(value) : value;
     };
     return changeInline(row, { object, nested });
   }

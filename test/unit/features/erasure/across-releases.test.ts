@@ -43,6 +43,18 @@ describe.each([
     expect(await run(newer, rowsOf('users'))).toEqual([{ id: 'u1', home: {}, label: 'in erased' }]);
   });
 
+  it.each([
+    ['removed', {}],
+    ['dropped', { drop: ['users.name'] }],
+  ])('takes short texts from a field of the row that was %s, but not from other rows', async (_how, more) => {
+    const { run, bytes } = releaseFolder(snapshots);
+    const rows = put('users', { id: 'u1', first: 'Ada', name: 'Ada SELF' }, { id: 'u2', name: 'Ada OTHER' });
+    await run(users({ first: text, name: text }), rows);
+    await run({ ...users({ first: text }), ...more }, erase({ fields: { first: 'x' } }), save);
+    expect(bytes()).not.toContain('Ada SELF');
+    expect(bytes()).toContain('Ada OTHER');
+  });
+
   it('changes the present row even if only its unknown values change', async () => {
     const { run, bytes } = releaseFolder(snapshots);
     const newer = users({ name: text, label: text });
