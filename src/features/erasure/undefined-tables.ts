@@ -4,8 +4,15 @@ import { MemoirError } from '../../platform/errors.js';
 import { projectionsIn, RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
 import type { ErasureParts } from './erasure-parts.js';
 import { EVENT_COPIES } from './event-copies.js';
-import type { Scrubber } from './scrubber.js';
+import type { Findings } from './findings.js';
 import type { StoredNames } from './stored-names.js';
+
+/** The part of `Scrubber` that is needed here. */
+interface RowScrubber {
+  readonly findings: Findings;
+  copy(table: string, row: Row, names?: StoredNames): Row;
+  hasText(data: unknown): boolean;
+}
 
 /**
  * Erases values from stored tables that this release does not define. It can change their past, but not their present
@@ -17,9 +24,9 @@ export class UndefinedTables {
   /** Those whose rows were only searched for the old texts. */
   readonly searched = new Set<string>();
   readonly #metadata: ErasureParts['metadata'];
-  readonly #scrubber: Scrubber;
+  readonly #scrubber: RowScrubber;
 
-  constructor({ metadata, projector }: ErasureParts, scrubber: Scrubber) {
+  constructor({ metadata, projector }: ErasureParts, scrubber: RowScrubber) {
     this.#metadata = metadata;
     this.#scrubber = scrubber;
     this.projection = projectionsIn([...metadata.sequences.keys()]).find((name) => projector?.has(name) !== true);
