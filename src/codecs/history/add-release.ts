@@ -58,12 +58,8 @@ export function addRelease(before: SchemaHistory, definitions: Definitions, isIn
   const { drop = [] } = definitions;
   // A release that returns to an old schema, and drops what came after it, means the newest use of each name.
   const recorded = known ?? (drop.length > 0 ? undefined : before.releases.findLast((one) => one.schema === schema));
-  const recorder = new ReleaseRecorder(
-    JSON.parse(JSON.stringify(before)) as SchemaHistory,
-    definitions,
-    recorded,
-    known !== undefined,
-  );
+  const copy = JSON.parse(JSON.stringify(before)) as SchemaHistory;
+  const recorder = new ReleaseRecorder(copy, definitions, recorded, before.releases.findIndex(isSame));
   const { ids, handlers } = recorder.record();
   const isUnchanged = known !== undefined && JSON.stringify(ids) === JSON.stringify(known.ids ?? {});
   const history = isUnchanged ? before : recorder.history;
@@ -131,18 +127,22 @@ class ReleaseRecorder {
   readonly #definitions: Definitions;
   readonly #recorded: Release | undefined;
   readonly #release: number;
+  /** The index that it had when it was first recorded. */
+  readonly #first: number;
+  /** Such a release does not become the last one of anything. */
   readonly #isGoingBack: boolean;
 
   /**
    * @param recorded a release with the same schema, whose names mean the same
-   * @param isGoingBack true if it is this very release, which then does not become the last one of anything
+   * @param first the index of this very release in the history, or −1
    */
-  constructor(history: SchemaHistory, definitions: Definitions, recorded: Release | undefined, isGoingBack: boolean) {
-    this.#isGoingBack = isGoingBack;
+  constructor(history: SchemaHistory, definitions: Definitions, recorded: Release | undefined, first: number) {
     this.history = history;
     this.#definitions = definitions;
     this.#recorded = recorded;
     this.#release = history.releases.length;
+    this.#isGoingBack = first >= 0;
+    this.#first = this.#isGoingBack ? first : this.#release;
   }
 
   record(): Required<Pick<Release, 'ids' | 'handlers'>> {
@@ -172,7 +172,7 @@ class ReleaseRecorder {
     const { history } = this;
     const firstRelease = this.#firstReleaseOf(definition, root.identity);
     // Files do not say which defaults their writer had, so those of the same definition count as its own.
-    const since = history.releases.every(({ isInferred }) => isInferred) ? firstRelease : this.#release;
+    const since = history.releases.every(({ isInferred }) => isInferred) ? firstRelease : this.#first;
     const recorded = this.#versionOf(definition, root.identity);
     const notes = notesOf(row, name);
     const ids: Record<string, string> = root.id === name ? {} : { '': root.id };

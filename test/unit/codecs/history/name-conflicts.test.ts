@@ -74,6 +74,19 @@ describe('a merge of two tables is refused if they differ in', () => {
   });
 });
 
+it('keeps a field left out in a release with its default, after going back to before a drop', async () => {
+  const { run } = releaseFolder();
+  const first = {
+    tables: {
+      users: rowsWith({ home: z.object({ zip: text }).optional() }, { fields: { 'home.zip': { default: '-' } } }),
+    },
+  };
+  await run(first, put('users', { id: 'a' }));
+  await run({ ...users({}), drop: ['users.home'] });
+  await run(first, put('users', { id: 'a', home: {} }));
+  expect(await run(first, rowsOf('users'))).toEqual([{ id: 'a', home: {} }]);
+});
+
 it('refuses to turn an object with a renamed field into plain data', async () => {
   const { run } = releaseFolder();
   await run(users({ look: z.object({ colour: text }) }), put('users', { id: 'a', look: { colour: 'red' } }));
