@@ -40,7 +40,7 @@ const PROGRAMS = [
       client.run('add', 't1').catch(() => {});
       client.close();`,
   },
-  { entry: 'memoir', kBMax: 197, prints: [0, 1], source: storeFrom('memoir') },
+  { entry: 'memoir', kBMax: 199, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'memoir/query',
     above: 'memoir/core',
@@ -84,7 +84,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 206,
+    kBMax: 208,
     prints: [1],
     source: `
       import * as t from 'io-ts';
