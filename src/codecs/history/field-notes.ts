@@ -2,6 +2,7 @@ import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import type { FieldShape, Shape } from '../shapes/shape.js';
 import { matchesShape } from '../shapes/union-branch.js';
 import { copyPlain } from '../values/plain-data.js';
+import { plainToJson } from '../values/plain-json.js';
 import { allPositions, Position } from './position.js';
 
 /** What the option `fields` says about a field. */
@@ -19,6 +20,10 @@ export function notesOf(row: Shape, what: string): ReadonlyMap<string, Notes> {
   let notes = known.get(row);
   if (notes === undefined) known.set(row, (notes = collectNotes(row, what)));
   return notes;
+}
+
+export function defaultText({ fallback }: Notes): string | undefined {
+  return fallback === undefined ? undefined : plainToJson(fallback);
 }
 
 function collectNotes(row: Shape, what: string): ReadonlyMap<string, Notes> {

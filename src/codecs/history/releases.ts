@@ -1,11 +1,12 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { StoreSchema } from '../schema/store-schema.js';
-import { addRelease, inferHistory, type Definitions, type RecordedRelease } from './add-release.js';
+import { addRelease, inferHistory, type RecordedRelease } from './add-release.js';
 import { rootIdentityOf } from './placed-definition.js';
+import type { Definitions } from './release-recorder.js';
+import { logHistoryApplies } from './restored-history.js';
 import {
   emptyHistory,
   findIdentity,
-  precedes,
   type Identity,
   type RootIdentity,
   type SchemaHistory,
@@ -62,29 +63,12 @@ export class Releases {
     return forked;
   }
 
-  /**
-   * Begins with the history of a snapshot that replaces other data. The history of their log still applies to it, unless
-   * it is of this very release and later ones have dropped something, which then comes back.
-   */
+  /** Begins with the history of a snapshot that replaces other data, or with that of their log if it still applies. */
   startInPlaceOf(present: Releases, snapshot: StoreSchema): void {
     this.start([snapshot]);
-    const own = this.#place();
-    const { history, ids, release } = present.#place();
-    const { releases } = history;
-    const identities = withFields([...history.tables, ...history.events]);
-    const isOwn = own.firstWithSchema < this.#stored.releases.length;
-    const hasLaterDrop = identities.some(({ dropped = -1 }) => dropped > release);
-    const addsToRecord =
-      releases.length > this.#stored.releases.length &&
-      (snapshot.record?.history.releases ?? []).every(({ options }, i) => options === releases[i]!.options);
-    if (isOwn && (!addsToRecord || hasLaterDrop || JSON.stringify(ids) !== JSON.stringify(own.ids))) return;
-    // A snapshot without a record can be of any release, also of one whose files are gone.
-    const isOfLog =
-      snapshot.record === undefined
-        ? releases.some(({ schema }) => schema === this.#stored.releases[0]!.schema) ||
-          (releases.length > 1 && identities.some((one) => one.ids.length > 1))
-        : precedes(this.#stored, history);
-    if (isOfLog) this.#use(history, releases.length);
+    const ofLog = present.#place();
+    if (logHistoryApplies({ ofLog, stored: this.#stored, own: this.#place(), record: snapshot.record }))
+      this.#use(ofLog.history, ofLog.history.releases.length);
   }
 
   /** Other definitions on the data as they are before the `drop` of this release. */
@@ -174,10 +158,6 @@ export class Releases {
     const beforeDrop = addRelease(this.#stored, { ...own, drop: [] });
     return withDrop ? addRelease(beforeDrop.history, own, isIncomplete) : beforeDrop;
   }
-}
-
-function withFields(identities: readonly Identity[]): Identity[] {
-  return identities.flatMap((one) => [one, ...withFields(one.fields ?? [])]);
 }
 
 /** A table that is added at run time is recorded as a release of its own. */

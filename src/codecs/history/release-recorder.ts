@@ -1,0 +1,199 @@
+import { MemoirError } from '../../platform/errors.js';
+import type { RowSchema, StoreSchema, TableSchema } from '../schema/store-schema.js';
+import { shapeToJson } from '../shapes/shape-json.js';
+import type { Shape } from '../shapes/shape.js';
+import { claimNames, type Claim } from './claim-names.js';
+import { definedPart, definitionDigest } from './digests.js';
+import type { Drop } from './drop-names.js';
+import { defaultText, notesOf } from './field-notes.js';
+import { allPositions, Position } from './position.js';
+import {
+  hasName,
+  idsOf,
+  type Identity,
+  type Ids,
+  type Kind,
+  type RecordedVersion,
+  type Release,
+  type RootIdentity,
+  type SchemaHistory,
+} from './schema-history.js';
+
+type Definition = (RowSchema | TableSchema) & { readonly aliases?: readonly string[] };
+
+/** What a release of a program defines. */
+export interface Definitions extends StoreSchema {
+  readonly tables: readonly (TableSchema & Definition)[];
+  readonly events: readonly Definition[] | undefined;
+  readonly drop?: Drop | undefined;
+  /** True if these are only what the schema of a file says. */
+  readonly isInferred?: boolean;
+  /** True to ignore the aliases of a field whose own name is stored, as all versions of a state machine must. */
+  readonly prefersOwnNames?: boolean;
+  /** The name of the effect and the event type of each handler. */
+  readonly handlers?: readonly (readonly [effect: string, event: string])[] | undefined;
+}
+
+/** Gives the names of a release their identities, as if it were the next one of a history. */
+export class ReleaseRecorder {
+  readonly history: SchemaHistory;
+  readonly defined = new Set<Identity>();
+  readonly #definitions: Definitions;
+  readonly #recorded: Release | undefined;
+  readonly #release: number;
+  /** The index that it had when it was first recorded. */
+  readonly #first: number;
+  /** Such a release does not become the last one of anything. */
+  readonly #isGoingBack: boolean;
+
+  /**
+   * @param recorded a release with the same schema, whose names mean the same
+   * @param first the index of this very release in the history, or −1
+   */
+  constructor(history: SchemaHistory, definitions: Definitions, recorded: Release | undefined, first: number) {
+    this.history = history;
+    this.#definitions = definitions;
+    this.#recorded = recorded;
+    this.#release = history.releases.length;
+    this.#isGoingBack = first >= 0;
+    this.#first = this.#isGoingBack ? first : this.#release;
+  }
+
+  record(): Required<Pick<Release, 'ids' | 'handlers'>> {
+    const { tables, events = [], handlers = [] } = this.#definitions;
+    const all = [...this.#roots('tables', tables), ...this.#roots('events', events)];
+    const ids = Object.fromEntries(all.filter(([, own]) => Object.keys(own).length > 0));
+    return { ids, handlers: handlers.map(([effect, type]) => [effect, idsOf(ids, 'events', type)[''] ?? type]) };
+  }
+
+  #roots(kind: Kind, definitions: readonly Definition[]): (readonly [string, Ids])[] {
+    const { history } = this;
+    const recordedIds = (name: string): Ids | undefined => this.#recorded && idsOf(this.#recorded.ids, kind, name);
+    const create = (name: string): RootIdentity => ({ name, ids: [], version: 0, definitions: [], versions: [] });
+    const claims = claimNames(
+      { history, prefix: '', all: history[kind], create },
+      definitions.map(({ name, aliases = [] }) => ({ name, aliases, recordedId: idIn(recordedIds(name), '', name) })),
+    );
+    refuseMerged(claims, [...claims.keys()], '');
+    return definitions.map((definition) => {
+      const { name } = definition;
+      return [`${kind}.${name}`, this.#definition(definition, claims.get(name)!, recordedIds(name))];
+    });
+  }
+
+  #definition(definition: Definition, root: Claim<RootIdentity>, recordedIds: Ids | undefined): Ids {
+    const { name, version, row } = definition;
+    const { history } = this;
+    const firstRelease = this.#firstReleaseOf(definition, root.identity);
+    // Files do not say which defaults their writer had, so those of the same definition count as its own.
+    const since = history.releases.every(({ isInferred }) => isInferred) ? firstRelease : this.#first;
+    const recorded = this.#versionOf(definition, root.identity);
+    const notes = notesOf(row, name);
+    const ids: Record<string, string> = root.id === name ? {} : { '': root.id };
+    const [first, ...fields] = allPositions(Position.ofRow(row));
+    const identities = new Map<Position, Identity>([[first!, root.identity]]);
+    this.#define(root.identity, name, version, false);
+    addDefault(root.identity, { version, since, copy: root.copy, value: undefined });
+    for (const owner of new Set(fields.map(({ parent }) => parent!))) {
+      const all = (identities.get(owner)!.fields ??= []);
+      const defined = Array.from(owner.fields.values(), ({ name: field, path }) => {
+        const isByName = this.#definitions.prefersOwnNames === true && all.some((one) => hasName(one, field));
+        const aliases = isByName ? [] : (notes.get(path)?.aliases ?? []);
+        return { name: field, aliases, recordedId: idIn(recordedIds, path, field) };
+      });
+      const prefix = `${name}${owner.path}.`;
+      const claims = claimNames({ history, prefix, all, create: newField }, defined);
+      for (const names of owner.namesByObject) refuseMerged(claims, names, prefix);
+      for (const [field, position] of owner.fields) {
+        const { identity, id, copy } = claims.get(field)!;
+        const isFirstInVersion = !all.some((one) => one.version >= version && hasName(one, field));
+        if (position.isPlain && this.#recorded === undefined) refuseLoosening(identity, version, prefix + field);
+        if (id !== field) ids[position.path] = id;
+        if (id !== field && isFirstInVersion) recorded.resultIds = { ...recorded.resultIds, [position.path]: id };
+        addDefault(identity, { version, since, copy, value: defaultText(notes.get(position.path) ?? {}) });
+        this.#define(identity, field, version, position.definitions[0]!.isUnknown === true);
+        identities.set(position, identity);
+      }
+    }
+    if (!this.#isGoingBack || recorded.since === this.#release) recorded.ids = ids;
+    return ids;
+  }
+
+  #firstReleaseOf(definition: Definition, { definitions }: RootIdentity): number {
+    const digest = definitionDigest(definition);
+    const known = definitions.find(([one]) => one === digest);
+    if (known === undefined) definitions.push([digest, this.#release]);
+    return known?.[1] ?? this.#release;
+  }
+
+  /** Makes a definition the last one of its version. */
+  #versionOf(definition: Definition, { versions }: RootIdentity): RecordedVersion {
+    const { version } = definition;
+    const row = storedShape(definedPart(definition.row));
+    const key = 'primaryKey' in definition ? { primaryKey: definition.primaryKey, bare: definition.bare } : {};
+    const known = versions.find((one) => one.version === version);
+    if (known !== undefined) return this.#isGoingBack ? known : Object.assign(known, { row }, key);
+    versions.push({ version, since: this.#release, resultIds: {}, ids: {}, row, ...key });
+    return versions.at(-1)!;
+  }
+
+  /** @param isKept true for a field that the writer of a file has stored without defining it */
+  #define(identity: Identity, name: string, version: number, isKept: boolean): void {
+    if (!this.#isGoingBack || identity.last === undefined) {
+      if (!isKept) identity.last = this.#release;
+      identity.name = name;
+    }
+    identity.version = Math.max(identity.version, version);
+    this.defined.add(identity);
+  }
+}
+
+function newField(name: string): Identity {
+  return { name, ids: [], version: 0 };
+}
+
+function idIn(ids: Ids | undefined, path: string, name: string): string | undefined {
+  return ids && (ids[path] ?? name);
+}
+
+/** The first default of a version stays. */
+function addDefault(
+  identity: Identity,
+  { copy, value, ...when }: { version: number; since: number; copy: string | undefined; value: string | undefined },
+): void {
+  if (copy === undefined && value === undefined) return;
+  if (identity.defaults?.some(({ version }) => version === when.version) === true) return;
+  const added = { ...when, ...(copy !== undefined && { copy }), ...(value !== undefined && { value }) };
+  (identity.defaults ??= []).push(added);
+}
+
+/** Plain data have no fields that the history could apply to. */
+function refuseLoosening(identity: Identity, version: number, path: string): void {
+  const hasHistory = ({ fields = [] }: Identity): boolean =>
+    fields.some(
+      (one) =>
+        one.version === version && (one.ids.length > 1 || 'dropped' in one || 'defaults' in one || hasHistory(one)),
+    );
+  if (!hasHistory(identity)) return;
+  const reason = `${path}: has renamed, dropped or defaulted fields, so it cannot become plain data`;
+  throw new MemoirError('SchemaIncompatible', `${reason}. Use \`migrate\``, { reasons: [reason] });
+}
+
+/** @param together names that have values side by side */
+function refuseMerged(claims: ReadonlyMap<string, Claim<Identity>>, together: readonly string[], prefix: string): void {
+  const names = new Map<Identity, string>();
+  for (const name of together) {
+    const { identity } = claims.get(name)!;
+    const other = names.get(identity);
+    names.set(identity, name);
+    if (other === undefined) continue;
+    const reason = `${prefix}${other} and ${prefix}${name}: a newer release has merged them by an alias`;
+    const message = `this release is older than the data, and defines both ${reason}. Deploy that release again`;
+    throw new MemoirError('SchemaIncompatible', message, { reasons: [reason], reason: 'ReleaseTooOld' });
+  }
+}
+
+/** Without aliases and defaults. */
+export function storedShape(row: Shape): Shape {
+  return JSON.parse(shapeToJson(row)) as Shape;
+}

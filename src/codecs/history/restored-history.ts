@@ -1,0 +1,41 @@
+import type { RecordedRelease } from './add-release.js';
+import { precedes, type Identity, type SchemaHistory, type SchemaRecord } from './schema-history.js';
+
+/** A snapshot that is about to replace the data of a log. */
+export interface Restoring {
+  /** The restoring release in the history of the log. */
+  readonly ofLog: RecordedRelease;
+  /** The history of the snapshot, which is inferred if it has no `record`. */
+  readonly stored: SchemaHistory;
+  readonly record: SchemaRecord | undefined;
+  /** The restoring release in that history. */
+  readonly own: RecordedRelease;
+}
+
+/** True if the renames and drops that the log has recorded apply to the snapshot. */
+export function logHistoryApplies(restoring: Restoring): boolean {
+  const { ofLog, stored, record, own } = restoring;
+  const isOwnSnapshot = own.firstWithSchema < stored.releases.length;
+  if (isOwnSnapshot && !onlyAdds(restoring)) return false;
+  if (record !== undefined) return precedes(stored, ofLog.history);
+  // It can be of any release, also of one whose files are gone.
+  const { releases } = ofLog.history;
+  const hasRenames = releases.length > 1 && allIdentities(ofLog.history).some(({ ids }) => ids.length > 1);
+  return hasRenames || releases.some(({ schema }) => schema === stored.releases[0]!.schema);
+}
+
+/** A release that restores its own snapshot wants back what later ones have dropped. */
+function onlyAdds({ ofLog, stored, record, own }: Restoring): boolean {
+  const { releases } = ofLog.history;
+  return (
+    releases.length > stored.releases.length &&
+    (record?.history.releases ?? []).every(({ options }, i) => options === releases[i]!.options) &&
+    allIdentities(ofLog.history).every(({ dropped = -1 }) => dropped <= ofLog.release) &&
+    JSON.stringify(ofLog.ids) === JSON.stringify(own.ids)
+  );
+}
+
+function allIdentities({ tables, events }: SchemaHistory): readonly Identity[] {
+  const withFields = (one: Identity): readonly Identity[] => [one, ...(one.fields ?? []).flatMap(withFields)];
+  return [...tables, ...events].flatMap(withFields);
+}
