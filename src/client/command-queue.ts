@@ -129,6 +129,11 @@ export class CommandQueue {
     this.#commands = this.#commands.filter((command) => this.#waiters.has(command));
   }
 
+  /** Gives the callers of accepted commands their results, without waiting for a state that includes them. */
+  resolveAccepted(): void {
+    for (const [command, { resolve, value }] of this.#waiters) if (command.acceptedAt !== undefined) resolve(value);
+  }
+
   /** Tells the callers that no outcome will come. The commands stay stored. */
   close(error: Error): void {
     for (const [command, { resolve, reject, value }] of this.#waiters) {

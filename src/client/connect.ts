@@ -332,7 +332,10 @@ class SyncedClient<S extends Tables, C> implements Client<S, C> {
       while (this.#isPublishDue) {
         this.#isPublishDue = false;
         this.#subscriptions.publish(this.#replica.store, this.#replica.state);
-        this.#statuses.next(this.#currentStatus());
+        const status = this.#currentStatus();
+        // No further state arrives before the reload.
+        if (status.needs === 'reload') this.#queue.resolveAccepted();
+        this.#statuses.next(status);
       }
     } finally {
       this.#isPublishing = false;

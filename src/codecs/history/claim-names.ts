@@ -6,6 +6,8 @@ import { findIdentity, findNamed, hasName, numberedId, type Identity, type Schem
 export interface Defined {
   readonly name: string;
   readonly aliases: readonly string[];
+  /** True if the release drops what the name has meant so far. */
+  readonly isDropped: boolean;
   /** The id that the name had when the same schema was last recorded. */
   readonly recordedId: string | undefined;
 }
@@ -51,7 +53,7 @@ export function claimNames<I extends Identity>(
       name,
     );
   const isHandedOn = (name: string): boolean => defined.some((one) => one.name !== name && one.aliases.includes(name));
-  const staying = defined.filter((one) => !isHandedOn(one.name) || !takesOver(one, all));
+  const staying = defined.filter((one) => !(one.isDropped || isHandedOn(one.name)) || !takesOver(one, all));
   for (const { name, recordedId } of defined) {
     const recorded = recordedId === undefined ? undefined : findIdentity(all, recordedId);
     if (recorded?.dropped === undefined) claim(name, recorded, recordedId);

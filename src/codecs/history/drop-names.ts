@@ -31,7 +31,9 @@ function dropUndefined(siblings: readonly Identity[], parts: DropParts): void {
 
 /** Returns false if nothing has this path. A name can contain dots. */
 function dropPath(path: string, siblings: readonly Identity[], parts: DropParts): boolean {
-  const whole = findNamed(siblings, path);
+  // Another one can take over the name in the same release.
+  const givenUp = siblings.find((one) => one.name === path && one.dropped === undefined && !parts.defined.has(one));
+  const whole = givenUp ?? findNamed(siblings, path);
   if (whole !== undefined && !parts.defined.has(whole)) end(whole, parts);
   if (whole !== undefined) return true;
   return [...path.matchAll(/\./g)].some(({ index }) =>

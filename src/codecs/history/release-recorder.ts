@@ -72,7 +72,12 @@ export class ReleaseRecorder {
     const create = (name: string): RootIdentity => ({ name, ids: [], version: 0, definitions: [], versions: [] });
     const claims = claimNames(
       { history, prefix: '', all: history[kind], create },
-      definitions.map(({ name, aliases = [] }) => ({ name, aliases, recordedId: idIn(recordedIds(name), '', name) })),
+      definitions.map(({ name, aliases = [] }) => ({
+        name,
+        aliases,
+        isDropped: this.#drops(name),
+        recordedId: idIn(recordedIds(name), '', name),
+      })),
     );
     refuseMerged(claims, [...claims.keys()], '');
     return definitions.map((definition) => {
@@ -99,7 +104,12 @@ export class ReleaseRecorder {
       const defined = Array.from(owner.fields.values(), ({ name: field, path }) => {
         const isByName = this.#definitions.prefersOwnNames === true && all.some((one) => hasName(one, field));
         const aliases = isByName ? [] : (notes.get(path)?.aliases ?? []);
-        return { name: field, aliases, recordedId: idIn(recordedIds, path, field) };
+        return {
+          name: field,
+          aliases,
+          isDropped: this.#drops(name + path),
+          recordedId: idIn(recordedIds, path, field),
+        };
       });
       const prefix = `${name}${owner.path}.`;
       const claims = claimNames({ history, prefix, all, create: newField }, defined);
@@ -117,6 +127,11 @@ export class ReleaseRecorder {
     }
     if (!this.#isGoingBack || recorded.since === this.#release) recorded.ids = ids;
     return ids;
+  }
+
+  #drops(path: string): boolean {
+    const { drop = [] } = this.#definitions;
+    return this.#recorded === undefined && drop !== 'all' && drop.includes(path);
   }
 
   #firstReleaseOf(definition: Definition, { definitions }: RootIdentity): number {

@@ -48,7 +48,11 @@ export class UndefinedTables {
     const scrubber = this.#scrubber;
     const copy = EVENT_COPIES.has(table) ? scrubber.copy(table, row, names) : row;
     const hasText = scrubber.hasText(withUnknownFields(row));
-    if (names.isDropped(table)) return copy !== row || hasText || this.projection !== undefined ? undefined : row;
+    if (names.isDropped(table)) {
+      if (copy !== row || hasText || this.projection !== undefined) return undefined;
+      this.#keep(table);
+      return row;
+    }
     if (copy !== row) {
       if (this.#metadata.capture().unknown.has(table, key)) throw copyError(table);
       return scrubber.hasText(key) ? undefined : copy;

@@ -23,6 +23,7 @@ import { checkPlan, settingsWith } from '../open-log.js';
 import { prepareStore } from '../prepare-store.js';
 import type { OpenOptions } from '../types/options.js';
 import { RehearsalLog } from './rehearsal-log.js';
+import { isExpired } from '../../features/undo/expired-changes.js';
 
 /** What a release would do to a log. */
 export interface ReleasePlan {
@@ -139,7 +140,14 @@ class Rehearsal {
 
   async #open(): Promise<void> {
     const { parts, writer } = await prepareStore(this.#settings, this.#log, { plan: this.#plan });
-    for (const table of parts.engine.tables.values()) this.#tried.rows += table.rowCountAt(Infinity);
+    const now = this.#settings.clock();
+    for (const [name, table] of parts.engine.tables) {
+      this.#tried.rows += table.rowCountAt(Infinity);
+      let due = 0;
+      for (let slot = 0; slot < table.rows.length; slot++) if (isExpired(table, table.rows.at(slot), now)) due++;
+      if (due > 0)
+        this.#warnings.push(`${due} rows of ${name} have expired, and are deleted when the release opens the log`);
+    }
     await writer.close();
   }
 

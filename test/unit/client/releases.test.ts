@@ -62,6 +62,16 @@ describe('an open tab', () => {
     expect(seen.last().value).toMatchObject([{ state: 'open' }]);
   });
 
+  it('gets the result of a command while it needs a reload', async () => {
+    const commands = { echo: commandOn(tables).forUser()(t.string, (_, text) => text) };
+    const { client, moveTo } = openTab(tables, deploy(tables, { cards: [card] }, { commands }).handler, commands);
+    const seen = watch(client.live(query('cards')));
+    await expect.poll(() => seen.last().isLoading).toBe(false);
+    moveTo(deploy(cardsOf(untitled), { cards: [{ id: 'c', state: 'done' }] }, { commands }).handler);
+    await expect.poll(() => client.status.needs).toBe('reload');
+    expect(await client.run('echo', 'hello')).toBe('hello');
+  });
+
   it('is not stopped by a table that it does not read', async () => {
     const notes = (text: t.Mixed) => table(t.strict({ id: t.string, text }), { primaryKey: 'id' });
     const { handler } = deploy({ ...tables, notes: notes(t.number) }, { cards: [card], notes: [{ id: 'n', text: 1 }] });

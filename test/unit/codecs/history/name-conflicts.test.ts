@@ -32,6 +32,14 @@ describe('a name that is given up and taken over', () => {
     expect(await run(first, rowsOf('users'))).toEqual([row]);
   });
 
+  it('loses its old values if the same release drops it', async () => {
+    const { run } = releaseFolder();
+    await run(first, put('users', row, { id: 'b', y: 'old' }));
+    const second = { ...users({ y: text }, { y: 'x' }), drop: ['users.y'] };
+    expect(await run(second, rowsOf('users'))).toEqual([{ id: 'a', y: 'X' }, { id: 'b' }]);
+    expect(await run(second, rowsOf('users'))).toEqual([{ id: 'a', y: 'X' }, { id: 'b' }]);
+  });
+
   it('can be that of a table', async () => {
     const { run } = releaseFolder();
     await run({ tables: { x: rowsWith(), y: rowsWith() } }, put('x', { id: 'of x' }), put('y', { id: 'of y' }));

@@ -104,7 +104,7 @@ describe.each([false, true])('an erasure, with snapshots: %s', (snapshots) => {
       store.erase({ table: 'users', key: 'u1' }, { dryRun: true }),
     );
     expect(receipt.notReached).toContain('the table notes, which is not defined here');
-    await run({ tables: { users }, drop: ['notes'] }, erase);
+    expect(await run({ tables: { users }, drop: ['notes'] }, erase)).toMatchObject({ notReached: receipt.notReached });
     expect(bytes()).not.toContain('SECRET');
     expect(bytes()).toContain('OTHER');
   });

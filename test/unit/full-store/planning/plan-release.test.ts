@@ -91,6 +91,14 @@ it.each<[string, string, Release]>([
   });
 });
 
+it('warns of rows that the release would delete as expired', async () => {
+  const { run, log } = releaseFolder();
+  await run({ tables: { orders: rowsWith() } }, put('orders', { id: 'a' }, { id: 'b' }));
+  const orders = rowsWith({ until: z.number() }, { expires: 'until', fields: { until: { default: 0 } } });
+  const { warnings } = await planRelease({ tables: { orders }, log });
+  expect(warnings).toEqual([expect.stringContaining('2 rows of orders have expired')]);
+});
+
 it('says that a release builds a projection, which limits only an overlap', async () => {
   const changes = [{ description: 'builds the projection count' }];
   expect(await planOf({ projections: [count] })).toMatchObject({ changes, goingBack: 'safe', overlapping: 'limited' });
