@@ -111,8 +111,16 @@ function storedEventType(mapping: SchemaMapping, type: string, version: number):
   if (now === undefined || now.version < version)
     return { ...SAME_NAMES.event(type), name: undefined, hasForeignSteps };
   const convert = rowConverter(mapping, writer, now);
+  const reader = mapping.asDefined(now);
+  const fields = storedFields(writer, reader);
+  // A delivery in a file without a record can have the names of an earlier release.
+  const formerNames = (field: string): readonly string[] => {
+    const position = mapping.written.record === undefined ? reader.root.fields.get(field) : undefined;
+    return position === undefined ? [] : reader.idsAt(position).filter((id) => !writer.root.fields.has(id));
+  };
   return {
-    ...storedFields(writer, mapping.asDefined(now)),
+    ...fields,
+    namesOf: (field) => [...fields.namesOf(field), ...formerNames(field)],
     name: now.name,
     isMigrated: version < now.version,
     hasForeignSteps,

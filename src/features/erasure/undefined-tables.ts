@@ -1,4 +1,5 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { unknownValuesOf, withUnknownValues } from '../../codecs/evolution/unknown-values.js';
 import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { MemoirError } from '../../platform/errors.js';
 import { projectionsIn, RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
@@ -38,7 +39,7 @@ export class UndefinedTables {
     for (const table of unknown.names) {
       const rows = unknown.rowsOf(table)!;
       if (EVENT_COPIES.has(table)) {
-        if (rows.some((row) => this.#scrubber.copy(table, row) !== row)) throw copyError(table);
+        if (rows.some((row) => this.#copy(table, row) !== row)) throw copyError(table);
       } else if (rows.length > 0) this.#keep(table);
     }
   }
@@ -46,7 +47,7 @@ export class UndefinedTables {
   /** As `Scrubber.row`. @throws `SchemaIncompatible` */
   row(table: string, key: unknown, row: Row, names: StoredNames): Row | undefined {
     const scrubber = this.#scrubber;
-    const copy = EVENT_COPIES.has(table) ? scrubber.copy(table, row, names) : row;
+    const copy = EVENT_COPIES.has(table) ? this.#copy(table, row, names) : row;
     const hasText = scrubber.hasText(withUnknownFields(row));
     if (names.isDropped(table)) {
       if (copy !== row || hasText || this.projection !== undefined) return undefined;
@@ -60,6 +61,17 @@ export class UndefinedTables {
     this.#keep(table);
     if (hasText && !EVENT_COPIES.has(table)) scrubber.findings.addRemaining(table, key);
     return row;
+  }
+
+  /** Rows that several releases have written are kept as their key, and have all other fields as unknown values. */
+  #copy(table: string, row: Row, names?: StoredNames): Row {
+    if (!unknownValuesOf(row).some(({ path }) => path.length === 0)) return this.#scrubber.copy(table, row, names);
+    const whole = withUnknownFields(row);
+    const copy = this.#scrubber.copy(table, whole, names);
+    if (copy === whole) return row;
+    const entries = Object.entries(copy);
+    const values = entries.flatMap(([id, value]) => (Object.hasOwn(row, id) ? [] : [{ path: [], id, value }]));
+    return withUnknownValues(Object.fromEntries(entries.filter(([id]) => Object.hasOwn(row, id))), values);
   }
 
   #keep(table: string): void {

@@ -29,7 +29,7 @@ import { isExpired } from '../../features/undo/expired-changes.js';
 export interface ReleasePlan {
   /** Why the release cannot open the log, or read a part of its past; empty if it can. */
   readonly problems: readonly string[];
-  /** Aliases, missing aliases and names in `drop` that look like mistakes. They do not count for the verdicts. */
+  /** Names that look like mistakes, and rows that have expired. They do not count for the verdicts. */
   readonly warnings: readonly string[];
   /** What it changes, compared with the release that has written the log last. */
   readonly changes: readonly ReleaseChange[];

@@ -5,12 +5,12 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { avro } from '../../../src/avro.js';
-import { json, table } from '../../../src/index.js';
+import { effects, event, json, table } from '../../../src/index.js';
 import { fileLog } from '../../../src/log-file.js';
 import { first, second } from '../../golden/release-history.js';
 import { dataIn, openRelease, releaseFolder, rowsOf } from '../../support/releases.js';
 import { root } from '../../support/repository.js';
-import type { Row } from '../../model/harness/store-types.js';
+import type { Row, Store } from '../../model/harness/store-types.js';
 
 const folders = ['releases-50a5953', 'releases-6', 'releases-7'];
 const cases = folders.flatMap((folder) =>
@@ -65,4 +65,22 @@ it('gives an existing step a removed field in a spread, and not the default of i
     { id: 'a', level: 100, seen: '-' },
     { id: 'b', level: 200, seen: 'kept' },
   ]);
+});
+
+it('converts and erases a delivery that a snapshot of 50a5953 has under a former name', async () => {
+  const { dir, run, bytes } = releaseFolder();
+  cpSync(join(root, 'test/golden/deliveries-50a5953'), dir, { recursive: true });
+  const personal = { table: 'users', key: 'who', fields: { to: 'gone' } } as const;
+  const Invited = event(t.strict({ who: t.string, to: t.string }), { fields: { to: { aliases: ['mail'] } }, personal });
+  const on = { Invited: () => Promise.reject(new Error('down')) };
+  const release = {
+    tables: { users: table(t.strict({ id: t.string }), { primaryKey: 'id' }) },
+    events: { Invited },
+    effects: [effects({ name: 'mail', events: { Invited }, on, retry: { firstMs: 100_000 } })],
+    onError: () => undefined,
+  };
+  const due = (store: Store) => Array.from(store.effects.due(), (one) => one.event);
+  expect(await run(release, due)).toMatchObject([{ data: { to: 'ada@example.org' } }]);
+  await run(release, (store) => store.erase({ table: 'users', key: 'u1' }));
+  expect(bytes()).not.toContain('ada@');
 });

@@ -38,6 +38,21 @@ describe.each([false, true])('an erasure, with snapshots: %s', (snapshots) => {
       expect(bytes()).not.toContain('SECRET');
     });
 
+    it('reaches deliveries that several releases have written', async () => {
+      const { run } = releaseFolder(snapshots);
+      const wider = { Moved: z.object({ who: z.string(), street: z.string(), zip: text }) };
+      const on = { Moved: () => Promise.reject(new Error('down')) };
+      const first = {
+        ...failing,
+        events: wider,
+        effects: [effects({ name: 'report', events: wider, retry: { firstMs: 100_000 }, on })],
+      };
+      await run({ ...first, effects: [] }, ada);
+      await run(first, emit('Moved', { who: 'u2', street: 'OTHER Lane', zip: '1' }));
+      await run(failing, move('u2'));
+      expect(await run(older, save, erase, rowsOf('users'))).toEqual([]);
+    });
+
     it('reaches past deliveries, and keeps the due ones of others', async () => {
       const { run, bytes } = releaseFolder(snapshots);
       await run(
