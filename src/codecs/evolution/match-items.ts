@@ -8,8 +8,8 @@ export const AMBIGUOUS = -2;
 
 /**
  * For each item of a list, its index in a changed list. An item is recognised if it is unchanged, or else by its field
- * `id` or its first field, if no other item that is left has the same value there. If only some of several equal items
- * are gone, it is not known which.
+ * `id` or its first field; if other items have the same value there, it must also keep its place. If only some of
+ * several equal items are gone, it is not known which.
  */
 export function matchItems(before: readonly unknown[], after: readonly unknown[]): readonly number[] {
   const matches: number[] = before.map(() => REMOVED);
@@ -29,7 +29,9 @@ export function matchItems(before: readonly unknown[], after: readonly unknown[]
   };
   if (before.length === after.length) pair((item, index) => `${index} ${plainToJson(item)}`, true);
   pair(plainToJson, false);
-  pair(identifyingText, true);
+  const counts = groupBy(before.keys(), (i) => identifyingText(before[i]));
+  const isShared = (item: unknown): boolean => (counts.get(identifyingText(item))?.length ?? 0) > 1;
+  pair((item, index) => `${isShared(item) ? index : ''} ${identifyingText(item)}`, true);
   const addedKeys = new Set(Array.from(added, (i) => identifyingText(after[i])));
   for (const i of old) {
     const isCertain = added.size === 0 || (hasId(before[i]) && !addedKeys.has(identifyingText(before[i])));

@@ -1,7 +1,7 @@
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { notesOf } from '../../codecs/history/field-notes.js';
 import type { Position } from '../../codecs/history/position.js';
-import { hasName, type Identity, type SchemaHistory } from '../../codecs/history/schema-history.js';
+import { findNamed, hasName, type Identity, type SchemaHistory } from '../../codecs/history/schema-history.js';
 
 /**
  * The aliases and the names in `drop` that may not do what they are meant to.
@@ -11,7 +11,16 @@ import { hasName, type Identity, type SchemaHistory } from '../../codecs/history
 export function nameWarnings(mapping: SchemaMapping, stored: SchemaHistory): string[] {
   const { today, history } = mapping;
   const warnings: string[] = [];
-  const checkAliases = (what: string, aliases: readonly string[], siblings: readonly Identity[]): void => {
+  const checkAliases = (
+    what: string,
+    name: string,
+    aliases: readonly string[],
+    siblings: readonly Identity[],
+  ): void => {
+    const last = findNamed(siblings, name)?.last ?? Infinity;
+    const isDropped = today.drop !== 'all' && today.drop?.includes(what) === true;
+    for (const alias of aliases.filter((one) => !isDropped && (findNamed(siblings, one)?.last ?? -1) > last))
+      warnings.push(`${what} was removed, and the alias ${alias} brings its old data back: drop it first`);
     for (const alias of aliases.filter((one) => !siblings.some((sibling) => hasName(sibling, one))))
       warnings.push(`the alias ${alias} of ${what} matches nothing in the log`);
   };
@@ -25,14 +34,14 @@ export function nameWarnings(mapping: SchemaMapping, stored: SchemaHistory): str
         for (const position of owner.fields.values()) {
           const what = now.name + position.path;
           const aliases = notes.get(position.path)?.aliases ?? [];
-          checkAliases(what, aliases, fields);
+          checkAliases(what, position.name, aliases, fields);
           if (reader.copiedIdsAt(position).length > 0)
             for (const alias of aliases.filter((one) => owner.fields.has(one)))
               warnings.push(`the alias ${alias} of ${what} is still defined, so it is copied, not renamed`);
           checkFields(position, fields);
         }
       };
-      checkAliases(now.name, now.aliases, stored[kind]);
+      checkAliases(now.name, now.name, now.aliases, stored[kind]);
       checkFields(reader.root, stored[kind]);
     }
   }

@@ -57,6 +57,11 @@ describe.each([
       await expect(itemsAfter([item('oat', 1), item('jam', 1)])).rejects.toMatchObject(refusal);
     });
 
+    it('is refused if an item moves whose first field others have, too', async () => {
+      const moved = itemsAfter([item('tea', 2), item('tea', 3)], [item('tea', 1, 'A'), item('tea', 2)]);
+      await expect(moved).rejects.toMatchObject({ code: 'SchemaIncompatible' });
+    });
+
     it('tells items that look equal by their places, and is refused if it removes only one of them', async () => {
       const both = [item('tea', 1, 'A'), item('tea', 1, 'B')];
       const edited = await itemsAfter([item('tea', 2), item('tea', 1)], both);

@@ -91,6 +91,15 @@ it.each<[string, string, Release]>([
   });
 });
 
+it('warns of a rename to a name that was removed, unless that is dropped', async () => {
+  const { run, log } = releaseFolder();
+  await run({ tables: { users: rowsWith({ tel: text, tel2: text }) } }, put('users', { id: 'a', tel: 'old' }));
+  await run({ tables: { users: rowsWith({ tel2: text }) } });
+  const tables = { users: rowsWith({ tel: text }, { fields: { tel: { aliases: ['tel2'] } } }) };
+  expect((await planRelease({ tables, log })).warnings).toEqual([expect.stringContaining('users.tel was removed')]);
+  expect((await planRelease({ tables, log, drop: ['users.tel'] })).warnings).toEqual([]);
+});
+
 it('warns of rows that the release would delete as expired', async () => {
   const { run, log } = releaseFolder();
   await run({ tables: { orders: rowsWith() } }, put('orders', { id: 'a' }, { id: 'b' }));
