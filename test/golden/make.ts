@@ -14,7 +14,7 @@ import { writeErased } from './erased-history.js';
 import { writeIds } from './id-history.js';
 import { eventTables, goldenEvents, writeEvents } from './event-history.js';
 import { goldenTables, timeAfter, write } from './history.js';
-import { writeReleases } from './release-history.js';
+import { writeReleases } from './three-releases.js';
 import { streamOptions, writeStreams } from './stream-history.js';
 
 const name = process.argv[2]!;

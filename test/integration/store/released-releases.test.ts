@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { avro } from '../../../src/avro.js';
 import { effects, event, json, table } from '../../../src/index.js';
 import { fileLog } from '../../../src/log-file.js';
-import { first, second } from '../../golden/release-history.js';
+import { first, second } from '../../golden/three-releases.js';
 import { dataIn, openRelease, releaseFolder, rowsOf } from '../../support/releases.js';
 import { root } from '../../support/repository.js';
 import type { Row, Store } from '../../model/harness/store-types.js';
