@@ -31,7 +31,9 @@ export const syncedClients = feature({
   name: 'synced clients',
   start(world, tookEffect) {
     let handler: ServerHandler | undefined;
-    let running: { client: Client<Tables, object>; queries: Query[]; isOnline: boolean } | undefined;
+    let running:
+      | { client: Client<Tables, object>; queries: Query[]; isOnline: boolean; migrations: number }
+      | undefined;
     const errors: unknown[] = [];
     const onError = (error: unknown): unknown => errors.push(error);
 
@@ -47,7 +49,13 @@ export const syncedClients = feature({
         { from: 'orders', select: ['id', 'person'] },
       ].map((data) => queryOn(tables).parse(data) as Query);
       for (const query of queries) client.live(query).subscribe({ error: onError });
-      return { client, queries, isOnline: true };
+      return { client, queries, isOnline: true, migrations: world.migrations.length };
+    }
+
+    /** After a migration step, a client keeps its rows and needs a reload. `test/model/releases` checks that. */
+    async function reload({ client }: NonNullable<typeof running>): Promise<void> {
+      await client.close();
+      running = start();
     }
 
     return {
@@ -72,6 +80,7 @@ export const syncedClients = feature({
       },
       async check() {
         if (running?.isOnline !== true) return;
+        if (running.migrations < world.migrations.length) await reload(running);
         const { client, queries } = running;
         const expected = visibleIn(world.model.last.state).map((value) => ({ value, isLoading: false }));
         const shown = () => queries.map((query) => client.peek(query));
