@@ -116,7 +116,7 @@ function storedEventType(mapping: SchemaMapping, type: string, version: number):
   // A delivery in a file without a record can have the names of an earlier release.
   const formerNames = (field: string): readonly string[] => {
     const position = mapping.written.record === undefined ? reader.root.fields.get(field) : undefined;
-    return position === undefined ? [] : reader.idsAt(position).filter((id) => !writer.root.fields.has(id));
+    return position === undefined ? [] : reader.idsAt(position).filter((one) => !writer.root.fields.has(one));
   };
   return {
     ...fields,

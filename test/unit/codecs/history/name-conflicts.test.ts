@@ -57,10 +57,7 @@ describe('a name that is given up and taken over', () => {
 
   it('is no conflict on a log that has begun with these aliases', async () => {
     const { run } = releaseFolder();
-    const [swap, row] = [
-      { x: 'y', y: 'x' },
-      { id: 'a', x: 'X', y: 'Y' },
-    ];
+    const swap = { x: 'y', y: 'x' };
     await run(users({ x: text, y: text }, swap), put('users', row));
     expect(await run(users({ x: text, y: text, z: text }, swap), rowsOf('users'))).toEqual([row]);
   });
