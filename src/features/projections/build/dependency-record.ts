@@ -2,6 +2,7 @@ import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
 import type { EventDefinition } from '../../events/event.js';
 import type { TableDefinition } from '../../../codecs/definitions/table.js';
+import type { Releases } from '../../../codecs/history/releases.js';
 import type { Shape } from '../../../codecs/shapes/shape.js';
 import { writeCanonical } from '../../../codecs/values/canonical-bytes.js';
 import { getOwn, isPlainObject } from '../../../codecs/values/plain-data.js';
@@ -15,6 +16,7 @@ export interface DependencySources {
   readonly definitions: ReadonlyMap<string, TableDefinition>;
   readonly events: ReadonlyMap<string, EventDefinition>;
   readonly migrate: unknown;
+  readonly releases?: Releases | undefined;
 }
 
 /** Returns the value of a sequence in some state. */
@@ -125,7 +127,14 @@ function describeInput(projection: ProjectionDefinition, store: DependencySource
     const plan = store.definitions.get(table)?.indexes.find(({ name }) => name === own.name) ?? own;
     return [`${table} ${plan.name}`, [indexText(plan), ...(plan.callbacks ?? []).map(codeOf)]];
   });
-  return [...[ofTables, ofEvents, ofIndexes].map((list): unknown => Object.fromEntries(list)), parameters.details];
+  // A name that is defined again after a drop has another id, and no data.
+  const inputs = [
+    ...Array.from(sources.keys(), (one) => `tables.${one}`),
+    ...Array.from(events.keys(), (one) => `events.${one}`),
+  ];
+  const ids = inputs.sort().flatMap((input): unknown => store.releases?.of().ids[input] ?? []);
+  const parts = [ofTables, ofEvents, ofIndexes].map((list): unknown => Object.fromEntries(list));
+  return [...parts, parameters.details, ...ids];
 }
 
 function defaultsOf(shape: Shape | undefined): Readonly<Record<string, unknown>> {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
+import { projection } from '../../../../src/index.js';
 import { put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
 
 const users = (fields: z.ZodRawShape, renames: Record<string, string> = {}) => {
@@ -90,6 +91,23 @@ it('keeps a field left out in a release with its default, after going back to be
   await run({ ...users({}), drop: ['users.home'] });
   await run(first, put('users', { id: 'a', home: {} }));
   expect(await run(first, rowsOf('users'))).toEqual([{ id: 'a', home: {} }]);
+});
+
+it('builds a projection again after going back to before the drop of its source', async () => {
+  const { run } = releaseFolder();
+  const jobs = rowsWith();
+  const mirror = projection({
+    name: 'mirror',
+    version: 1,
+    sources: { jobs },
+    tables: { mirror: rowsWith() },
+    on: { changes: { jobs: (tx, { key }) => void tx.mirror.put({ id: key }) } },
+  });
+  const first = { tables: { other: rowsWith(), jobs }, projections: [mirror] };
+  expect(await run(first, put('jobs', { id: 'a' }), rowsOf('mirror'))).toHaveLength(1);
+  await run({ drop: ['jobs'] });
+  expect(await run(first, rowsOf('mirror'))).toEqual([]);
+  expect(await run(first, (store) => store.head)).toBe(2);
 });
 
 it('refuses to turn an object with a renamed field into plain data', async () => {
