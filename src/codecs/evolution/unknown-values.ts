@@ -66,7 +66,7 @@ class UnknownValues implements UnknownFields {
   }
 
   moveTo(after: Row, before: Row): void {
-    // An undo gives back an old row, which knows the values of the objects and items that it brings back.
+    // A row that an undo restores already has the unknown values of its nested objects and list items.
     const own = unknownValuesOf(after).filter(({ path }) => path.length > 0);
     const moved = moveValues(this.values, { before, after, mayLose: own.length > 0 });
     setUnknownFields(after, new UnknownValues([...moved, ...withoutPlaces(own, moved)]));

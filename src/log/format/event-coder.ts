@@ -118,7 +118,8 @@ export class EventDecoder {
     const position = isInStream ? from.long() : undefined;
     if (position !== undefined && position < 1)
       throw new ValueError('Damaged', `has an event at position ${position} of a stream, before byte ${from.at}`);
-    if (unknownId !== undefined) unknownTypes.set(events, new Set(unknownTypes.get(events)).add(unknownId));
+    if (unknownId !== undefined)
+      unknownTypes.set(events, (unknownTypes.get(events) ?? new Set<string>()).add(unknownId));
     if (type !== undefined) events.push({ type, data, stream, position });
     else if (stream !== undefined) this.#skip({ stream, position: position!, id: unknownId }, events);
   }

@@ -61,7 +61,7 @@ export class Model {
     return KEYS.map((key) => this.row(table, key, offset)).filter((row) => row !== undefined);
   }
 
-  /** All events of a stream, whoever can read them. */
+  /** All events of a stream, including those of types that a release does not define. */
   stream(name: string) {
     const all = this.batches.flatMap((batch, i) => batch.events.map((event) => ({ event, batch, offset: i + 1 })));
     return all.filter(({ event }) => event.stream === name).map((one, i) => ({ ...one, position: i + 1 }));

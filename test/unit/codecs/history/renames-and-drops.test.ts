@@ -165,7 +165,7 @@ describe.each([
       expect(await run(withLevel(z.int().optional(), 1, { more: text }), levels)).toEqual([1, undefined, 1]);
     });
 
-    it('that is added to an optional field fills the rows that lack it, whoever has kept them', async () => {
+    it('that is added to an optional field fills the rows that lack it, whichever release saved them', async () => {
       const { run } = releaseFolder(snapshots);
       const withOther = ({ tables }: { tables: object }) => ({ tables: { ...tables, other: rowsWith() } });
       await run(withOther(users({})), put('users', { id: 'a' }));
