@@ -18,6 +18,8 @@ const seed = Number(process.env['MEMOIR_SEED'] ?? 1);
 /** Time that a fault lasts, and time between two faults, in ms. */
 const FAULT_MS = 1500;
 const CALM_MS = 1500;
+/** Time in which the processes must write again after the last fault, in ms. */
+const RECOVERY_MS = 40_000;
 
 const servers = { etcd: 'etcd', jetstream: 'nats' } as const;
 
@@ -41,7 +43,7 @@ describe.each(['etcd', 'jetstream'] as const)('processes that share a log in %s'
 
   it.each(['one', 'many'] as const)(
     'lose, move and repeat nothing while nodes and processes fail, with %s writing',
-    { timeout: 60_000 + 2000 * seconds },
+    { timeout: 60_000 + RECOVERY_MS + 2000 * seconds },
     async (writers) => {
       const chance = new TestRandom(seed);
       const log = `faults-${writers}`;
@@ -84,6 +86,9 @@ describe.each(['etcd', 'jetstream'] as const)('processes that share a log in %s'
             },
           ])();
         }
+        // An election can outlast the pause between two faults, so writes are only certain after the last one.
+        const duringFaults = group.additions.size;
+        await expect.poll(() => group.additions.size, { timeout: RECOVERY_MS }).toBeGreaterThan(duringFaults + 30);
         await group.check();
         console.log(
           `${engine}, ${writers} writing: ${group.additions.size} additions, ` +
