@@ -4,6 +4,8 @@ import { dirname, join } from 'node:path';
 import { playwright } from '@vitest/browser-playwright';
 import { defineConfig, type TestProjectConfiguration } from 'vitest/config';
 
+import tsconfig from './tsconfig.json' with { type: 'json' };
+
 const root = import.meta.dirname;
 
 /** How many times the usual number of runs each property gets: `MEMOIR_RUNS=1000` is ten times 100. */
@@ -131,29 +133,10 @@ const inChromium = (): NonNullable<Options['browser']> => ({
 
 export default defineConfig({
   resolve: {
-    alias: [
-      { find: /^memoir$/, replacement: join(root, 'src/index.ts') },
-      { find: /^memoir\/avro$/, replacement: join(root, 'src/avro.ts') },
-      { find: /^memoir\/client$/, replacement: join(root, 'src/client.ts') },
-      { find: /^memoir\/core$/, replacement: join(root, 'src/core.ts') },
-      { find: /^memoir\/fp$/, replacement: join(root, 'src/fp.ts') },
-      { find: /^memoir\/folds$/, replacement: join(root, 'src/folds.ts') },
-      { find: /^memoir\/fsm$/, replacement: join(root, 'src/fsm.ts') },
-      { find: /^memoir\/inspector$/, replacement: join(root, 'src/inspector.ts') },
-      { find: /^memoir\/log\/file$/, replacement: join(root, 'src/log-file.ts') },
-      { find: /^memoir\/log\/etcd$/, replacement: join(root, 'src/log-etcd.ts') },
-      { find: /^memoir\/log\/indexeddb$/, replacement: join(root, 'src/log-indexeddb.ts') },
-      { find: /^memoir\/log\/jetstream$/, replacement: join(root, 'src/log-jetstream.ts') },
-      { find: /^memoir\/log\/postgres$/, replacement: join(root, 'src/log-postgres.ts') },
-      { find: /^memoir\/log\/shared$/, replacement: join(root, 'src/log-shared.ts') },
-      { find: /^memoir\/control$/, replacement: join(root, 'src/control.ts') },
-      { find: /^memoir\/query$/, replacement: join(root, 'src/query.ts') },
-      { find: /^memoir\/react$/, replacement: join(root, 'src/react.ts') },
-      { find: /^memoir\/metrics$/, replacement: join(root, 'src/metrics.ts') },
-      { find: /^memoir\/server$/, replacement: join(root, 'src/server.ts') },
-      { find: /^memoir\/server\/node$/, replacement: join(root, 'src/server-node.ts') },
-      { find: /^memoir\/testing$/, replacement: join(root, 'src/testing.ts') },
-    ],
+    alias: Object.entries(tsconfig.compilerOptions.paths).map(([name, [file]]) => ({
+      find: new RegExp(`^${name}$`),
+      replacement: join(root, file!),
+    })),
   },
   // found while a browser is already running tests, a dependency would reload the page
   optimizeDeps: {

@@ -30,7 +30,10 @@ await build({
     sourcemap: true,
     license: { fileName: 'licenses.md' },
     rolldownOptions: {
-      input: Object.fromEntries([...exported, ...loadedByPath].map((name) => [name, `src/${name}.ts`])),
+      input: Object.fromEntries([
+        ...exported.map((name) => [name, `src/entries/${name}.ts`]),
+        ...loadedByPath.map((name) => [name, `src/${name}.ts`]),
+      ]),
       external: [/^node:/, ...Object.keys(manifest.peerDependencies), ...Object.keys(manifest.imports)],
       platform: 'neutral',
       output: {

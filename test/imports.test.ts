@@ -30,7 +30,7 @@ function lint(files: Readonly<Record<string, string>>): string[] {
 
 it('every folder of src belongs to a layer', () => {
   const folders = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  expect([...LAYERS, 'protocol', 'query', 'client', 'react', ...OUTER]).toEqual(
+  expect([...LAYERS, 'entries', 'protocol', 'query', 'client', 'react', ...OUTER]).toEqual(
     expect.arrayContaining(folders.map(({ name }) => name)),
   );
 });
@@ -48,9 +48,9 @@ it('a folder may import only from lower layers, and outer ones only from the pub
 });
 
 it('queries may import the layers up to the tables, and no store or feature', () => {
-  const allowed = ['platform/a', 'codecs/a', 'projections/a', 'core'];
-  const forbidden = ['txn/a', 'store/a', 'features/a', 'full-store/a', 'index'];
-  const pathOf = (to: string) => `src/query/imports-${to.replace('/a', '')}.ts`;
+  const allowed = ['platform/a', 'codecs/a', 'projections/a', 'entries/core'];
+  const forbidden = ['txn/a', 'store/a', 'features/a', 'full-store/a', 'entries/index'];
+  const pathOf = (to: string) => `src/query/imports-${to.replace('/', '-')}.ts`;
   const files = [...allowed, ...forbidden].map((to) => [pathOf(to), `export type { A } from '../${to}.js';\n`]);
   expect(lint(Object.fromEntries(files))).toEqual(
     forbidden.map((to) => `${pathOf(to)}: no-restricted-imports`).toSorted(),
@@ -67,7 +67,7 @@ it('the protocol, which clients share with the server, may import neither a stor
 });
 
 it('the hooks may import the core, and not the full store', () => {
-  const files = ['core', 'client', 'index', 'store/a'].map((to, i) => [
+  const files = ['entries/core', 'entries/client', 'entries/index', 'store/a'].map((to, i) => [
     `src/react/imports-${i}.ts`,
     `export type { A } from '../${to}.js';\n`,
   ]);

@@ -114,23 +114,23 @@ describe('a check', () => {
   });
 
   it('finds export *, default exports and re-exports', () => {
-    const problems = (path: string, text: string) => exportProblems([file(path, text)], ['src/index.ts']);
-    expect(problems('src/index.ts', "export * from './store.js';")).toHaveLength(1);
-    expect(problems('src/index.ts', "export * as store from './store.js';")).toHaveLength(1);
+    const problems = (path: string, text: string) => exportProblems([file(path, text)], ['src/entries/index.ts']);
+    expect(problems('src/entries/index.ts', "export * from './store.js';")).toHaveLength(1);
+    expect(problems('src/entries/index.ts', "export * as store from './store.js';")).toHaveLength(1);
     expect(problems('src/full-store/create-store.ts', 'export default 1;')).toHaveLength(1);
     expect(problems('src/log/index.ts', "export { a } from './a.js';")).toHaveLength(1);
-    expect(problems('src/index.ts', "export { a } from './a.js';")).toEqual([]);
+    expect(problems('src/entries/index.ts', "export { a } from './a.js';")).toEqual([]);
   });
 
   it('finds banned words in exported names', () => {
     const names = (...list: string[]) =>
-      wordProblems(file('src/index.ts', `export { ${list.join(', ')} } from './a.js';`));
+      wordProblems(file('src/entries/index.ts', `export { ${list.join(', ')} } from './a.js';`));
     expect(names('Revision', 'CommitInfo', 'currentVersion', 'rowRecord', 'DocumentStore', 'keyUtils')).toHaveLength(6);
     expect(names('schemaVersion', 'FoldVersion', 'recorder', 'conversion', 'MemoirError')).toEqual([]);
   });
 
   it('finds exports without a description or an example', () => {
-    const entry = file('src/index.ts', "export { a, B, c, D } from './a.js';");
+    const entry = file('src/entries/index.ts', "export { a, B, c, D } from '../a.js';");
     const a = `
       /** Adds one.
        * @example x */

@@ -4,7 +4,7 @@
  */
 import * as t from 'io-ts';
 
-import { openStore, table } from '../../src/index.js';
+import { openStore, table } from '../../src/entries/index.js';
 import { openLog, type Engine } from '../../test/support/sharing/counters.js';
 
 export interface ClientOptions {

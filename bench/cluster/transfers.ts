@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import * as t from 'io-ts';
 import pg from 'pg';
 
-import { openStore, table } from '../../src/index.js';
-import { postgresLog } from '../../src/log-postgres.js';
+import { openStore, table } from '../../src/entries/index.js';
+import { postgresLog } from '../../src/entries/log-postgres.js';
 import { sql } from '../../test/support/postgres-server.js';
 import type { Sample } from '../harness/launch.js';
 

@@ -1,9 +1,9 @@
 import type { Observable } from 'rxjs';
 
-import type { Position, Tables, View } from '../core.js';
-import type { AnswerOf, InputOf, User } from '../fsm.js';
+import type { Position, Tables, View } from '../entries/core.js';
+import type { AnswerOf, InputOf, User } from '../entries/fsm.js';
 import type { Problem } from '../protocol/problem.js';
-import type { Query } from '../query.js';
+import type { Query } from '../entries/query.js';
 
 /** Options of `connect`. */
 export interface ConnectOptions<S extends Tables, C> {

@@ -1,4 +1,4 @@
-import { MemoirError, type Position } from '../core.js';
+import { MemoirError, type Position } from '../entries/core.js';
 // Not from the entry: the package would then have it in one chunk with the state machine.
 import { Rejection } from '../fsm/rejection.js';
 import { sequenceId } from '../protocol/caller.js';

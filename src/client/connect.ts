@@ -1,14 +1,14 @@
 import { BehaviorSubject, type Observable } from 'rxjs';
 
-import { MemoirError, type Position, type Tables } from '../core.js';
-import type { Commands } from '../fsm.js';
+import { MemoirError, type Position, type Tables } from '../entries/core.js';
+import type { Commands } from '../entries/fsm.js';
 import { callInfo, sequenceId } from '../protocol/caller.js';
 import { inputReader } from '../protocol/command-input.js';
 import type { CommandsResponse, Refusal } from '../protocol/commands.js';
 import { digestOfInput } from '../protocol/definitions.js';
 import type { SyncMessage, SyncRequest } from '../protocol/sync.js';
 import { fromWire, toWire } from '../protocol/wire-values.js';
-import type { Query } from '../query.js';
+import type { Query } from '../entries/query.js';
 import { checkConnectOptions } from './check-options.js';
 import { ClientDefinitions, rowsDoNotFit } from './client-definitions.js';
 import type { Client, ClientStatus, ConnectOptions, Synced, WaitingCommand } from './client-types.js';

@@ -1,7 +1,7 @@
-import { createStore, type CoreStore, type CoreStoreOptions, type Tables } from '../core.js';
+import { createStore, type CoreStore, type CoreStoreOptions, type Tables } from '../entries/core.js';
 import { mirrorTable } from '../protocol/mirror-table.js';
 import type { SyncStart } from '../protocol/sync.js';
-import { idOfAll, type QueryData } from '../query.js';
+import { idOfAll, type QueryData } from '../entries/query.js';
 import { runLocally, type LocalTable, type Row } from './local-transaction.js';
 
 /** A row as the server has it. */

@@ -1,6 +1,6 @@
-import { equalPlain } from '../core.js';
+import { equalPlain } from '../entries/core.js';
 import type { MirrorTable } from '../protocol/mirror-table.js';
-import type { QueryData } from '../query.js';
+import type { QueryData } from '../entries/query.js';
 
 export type Row = Readonly<Record<string, unknown>>;
 type Method = (...args: readonly unknown[]) => unknown;

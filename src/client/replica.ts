@@ -1,4 +1,4 @@
-import { equalPlain, type CoreStore, type CoreStoreOptions, type Tables } from '../core.js';
+import { equalPlain, type CoreStore, type CoreStoreOptions, type Tables } from '../entries/core.js';
 import type { CommandQueue, QueuedCommand } from './command-queue.js';
 import { LocalStore, type ServerRows } from './local-store.js';
 import { includes, queriesWithRows, type ServerState } from './server-state.js';

@@ -1,6 +1,6 @@
-import type { Position, Tables } from '../core.js';
+import type { Position, Tables } from '../entries/core.js';
 import type { SyncResume, SyncStart, SyncUpdate } from '../protocol/sync.js';
-import type { Query, QueryData } from '../query.js';
+import type { Query, QueryData } from '../entries/query.js';
 import type { QueuedCommand } from './command-queue.js';
 import { idOfRow, type ServerRows } from './local-store.js';
 

@@ -1,4 +1,4 @@
-import { MemoirError } from '../core.js';
+import { MemoirError } from '../entries/core.js';
 import { answerTo, IndexedDb, keysBetween, type ObjectStores } from '../platform/indexed-db.js';
 import type { QueuedCommand } from './command-queue.js';
 import { idOfRow, type ServerRow, type ServerRows } from './local-store.js';

@@ -1,7 +1,7 @@
 import { BehaviorSubject, Observable, type Subscription } from 'rxjs';
 
-import { equalPlain, type CoreStore, type Tables } from '../core.js';
-import type { Query } from '../query.js';
+import { equalPlain, type CoreStore, type Tables } from '../entries/core.js';
+import type { Query } from '../entries/query.js';
 import type { Synced } from './client-types.js';
 import type { ServerState, Subscribed } from './server-state.js';
 

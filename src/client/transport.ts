@@ -1,4 +1,4 @@
-import type { Tables } from '../core.js';
+import type { Tables } from '../entries/core.js';
 import type { Problem } from '../protocol/problem.js';
 import { fromWire } from '../protocol/wire-values.js';
 import type { ClientStatus, ConnectOptions } from './client-types.js';

@@ -3,7 +3,7 @@ import { request, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 
-import { MemoirError } from '../index.js';
+import { MemoirError } from '../entries/index.js';
 import { SOCKET_NAME, socketPath, type ControlAnswer, type ControlRequest, type Reply } from './messages.js';
 
 /** No program listens: there is no socket, or the program that made it has ended. */

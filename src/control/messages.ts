@@ -1,6 +1,6 @@
 import { join, relative, resolve } from 'node:path';
 
-import { MemoirError, type ErrorCode, type ErrorFields, type Meta } from '../index.js';
+import { MemoirError, type ErrorCode, type ErrorFields, type Meta } from '../entries/index.js';
 
 /** A row, and the key by which `get` finds it; no key if the row lacks a part of it. */
 export interface KeyedRow {

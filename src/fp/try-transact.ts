@@ -11,7 +11,7 @@ import {
   type TransactOptions,
   type Transaction,
   type Unchanged,
-} from '../index.js';
+} from '../entries/index.js';
 
 /** The `right` value of `tryTransact`: the result of `transact`. */
 export type Transacted<S extends Tables, A, V extends EventSchemas = NoEvents> =

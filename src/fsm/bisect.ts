@@ -1,4 +1,4 @@
-import { equalPlain, MemoirError, type ReadableStore, type Tables } from '../index.js';
+import { equalPlain, MemoirError, type ReadableStore, type Tables } from '../entries/index.js';
 import type { Commands, Fsm } from './types.js';
 
 /** The point at which two replicas diverged. */

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
-import { valueCoder } from '../index.js';
-import type { ValueCoder } from '../index.js';
+import { valueCoder } from '../entries/index.js';
+import type { ValueCoder } from '../entries/index.js';
 import type { Call } from './run-once.js';
 
 /** The call in an entry, as canonical JSON whatever the codec of inputs is. See docs/format.md. */

@@ -1,5 +1,5 @@
-import { MemoirError, purely, valueCoder } from '../index.js';
-import type { ByteCodec, Codec, StandardSchema, ValueCoder } from '../index.js';
+import { MemoirError, purely, valueCoder } from '../entries/index.js';
+import type { ByteCodec, Codec, StandardSchema, ValueCoder } from '../entries/index.js';
 import type { CommandOptions } from './types.js';
 
 const NAME_BYTES_MAX = 255;

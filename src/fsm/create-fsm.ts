@@ -1,5 +1,14 @@
-import { createStore, json, MemoirError } from '../index.js';
-import type { EventSchemas, NoEvents, Projection, Sampling, Store, StoreOptions, Tables, TablesOf } from '../index.js';
+import { createStore, json, MemoirError } from '../entries/index.js';
+import type {
+  EventSchemas,
+  NoEvents,
+  Projection,
+  Sampling,
+  Store,
+  StoreOptions,
+  Tables,
+  TablesOf,
+} from '../entries/index.js';
 import { CommandGuard } from './command-guard.js';
 import { EntryApplier, type AnyCommand, type OnInvalid } from './entry-applier.js';
 import { ReplicatedFsm } from './replicated-fsm.js';

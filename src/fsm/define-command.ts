@@ -1,5 +1,5 @@
-import { MemoirError, outputCodec } from '../index.js';
-import type { Codec, EventSchemas, NoEvents, Schema, StandardSchema, Tables, TypeOf } from '../index.js';
+import { MemoirError, outputCodec } from '../entries/index.js';
+import type { Codec, EventSchemas, NoEvents, Schema, StandardSchema, Tables, TypeOf } from '../entries/index.js';
 import type { User } from '../protocol/caller.js';
 import { Rejection } from './rejection.js';
 import type { CallInfo, Command, CommandOptions, EntryInfo, Handler } from './types.js';

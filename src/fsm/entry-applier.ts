@@ -1,5 +1,5 @@
-import { equalPlain, isStackFull, MemoirError, purely, messageOf } from '../index.js';
-import type { Batch, ByteCodec, Meta, Store, Tables, Transaction } from '../index.js';
+import { equalPlain, isStackFull, MemoirError, purely, messageOf } from '../entries/index.js';
+import type { Batch, ByteCodec, Meta, Store, Tables, Transaction } from '../entries/index.js';
 import { callInfo } from '../protocol/caller.js';
 import { SESSIONS } from '../protocol/session-table-names.js';
 import { callCoder } from './call-encoding.js';

@@ -1,4 +1,4 @@
-import type { ReadableStore, Store, Tables } from '../index.js';
+import type { ReadableStore, Store, Tables } from '../entries/index.js';
 import type { CommandGuard } from './command-guard.js';
 
 const METHODS = [

@@ -1,4 +1,4 @@
-import { MemoirError, messageOf } from '../index.js';
+import { MemoirError, messageOf } from '../entries/index.js';
 
 /**
  * The error by which a command rejects its input. Its writes are undone. The answer has the code, message and data.

@@ -1,5 +1,5 @@
-import { MemoirError } from '../index.js';
-import type { Batch, Events, ReadableStore, Store, Tables, VerifiedSnapshot } from '../index.js';
+import { MemoirError } from '../entries/index.js';
+import type { Batch, Events, ReadableStore, Store, Tables, VerifiedSnapshot } from '../entries/index.js';
 import { clock } from './clock.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';

@@ -1,5 +1,5 @@
-import { MemoirError } from '../index.js';
-import type { Meta, Transaction } from '../index.js';
+import { MemoirError } from '../entries/index.js';
+import type { Meta, Transaction } from '../entries/index.js';
 import { sequenceId, type User } from '../protocol/caller.js';
 import type { Refusal } from '../protocol/commands.js';
 import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../protocol/session-table-names.js';

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
-import { table } from '../index.js';
-import type { Table, View } from '../index.js';
+import { table } from '../entries/index.js';
+import type { Table, View } from '../entries/index.js';
 import type { User } from '../protocol/caller.js';
 import type { Refusal } from '../protocol/commands.js';
 import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../protocol/session-table-names.js';

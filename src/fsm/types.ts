@@ -7,7 +7,7 @@ import type {
   Tables,
   Transaction,
   WrittenOf,
-} from '../index.js';
+} from '../entries/index.js';
 import type { Caller, User } from '../protocol/caller.js';
 import type { Refusal } from '../protocol/commands.js';
 

@@ -1,6 +1,6 @@
 import { Subscription } from 'rxjs';
 
-import { equalPlain, MemoirError, type ReadableStore, type Tables } from '../index.js';
+import { equalPlain, MemoirError, type ReadableStore, type Tables } from '../entries/index.js';
 import type { Watched } from './types.js';
 
 export type View = ReturnType<ReadableStore<Tables>['now']>;

@@ -7,7 +7,7 @@ import {
   type ReadableStore,
   type Tables,
   type View,
-} from '../index.js';
+} from '../entries/index.js';
 import type { Inspected, InspectedProjection } from './inspected.js';
 import { handleRequest } from './request-handler.js';
 import type { Moment, Source } from './source.js';

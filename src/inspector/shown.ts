@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import { decodeKey, encodeKey, equalPlain, type Key } from '../index.js';
+import { decodeKey, encodeKey, equalPlain, type Key } from '../entries/index.js';
 import type { Fields, FieldChange, Shown, ShownChange } from './answers.js';
 import type { AnyChange, Row } from './source.js';
 

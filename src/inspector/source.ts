@@ -1,4 +1,4 @@
-import type { ChangeKind, Explanation, Meta, StoreStats } from '../index.js';
+import type { ChangeKind, Explanation, Meta, StoreStats } from '../entries/index.js';
 
 export type Row = Readonly<Record<string, unknown>>;
 

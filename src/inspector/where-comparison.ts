@@ -2,7 +2,7 @@
 // as every type that it can be, and the value in a row decides which reading counts.
 import { Buffer } from 'node:buffer';
 
-import { MemoirError } from '../index.js';
+import { MemoirError } from '../entries/index.js';
 import type { Condition, Path } from '../query/checked-query.js';
 import { compileCondition } from '../query/engine/condition.js';
 import { compilePath, typeOf } from '../query/engine/values.js';

@@ -1,4 +1,4 @@
-import { MemoirError } from '../index.js';
+import { MemoirError } from '../entries/index.js';
 import type { Condition as QueryCondition } from '../query/checked-query.js';
 import { compileCondition } from '../query/engine/condition.js';
 import { comparison, onField, OPERATORS } from './where-comparison.js';

@@ -1,4 +1,4 @@
-import type { IndexStats, StoreStats, TableStats } from '../index.js';
+import type { IndexStats, StoreStats, TableStats } from '../entries/index.js';
 import type { LabelLimit } from './label-limit.js';
 import type { Sample } from './sample.js';
 

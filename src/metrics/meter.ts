@@ -1,4 +1,4 @@
-import type { StoreStats } from '../index.js';
+import type { StoreStats } from '../entries/index.js';
 import { HISTOGRAMS, NUMBERS, type NumberMetric } from './definitions.js';
 import type { NamedStore } from './named-store.js';
 import type { Labels } from './sample.js';

@@ -1,4 +1,4 @@
-import { MemoirError } from '../index.js';
+import { MemoirError } from '../entries/index.js';
 import { addInstruments, type Meter } from './meter.js';
 import { namedStores, type MeasuredStore } from './named-store.js';
 import { prometheusText } from './prometheus-text.js';

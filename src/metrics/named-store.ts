@@ -1,4 +1,4 @@
-import { MemoirError, type StoreStats } from '../index.js';
+import { MemoirError, type StoreStats } from '../entries/index.js';
 import { LabelLimit } from './label-limit.js';
 
 /** Any store: in memory, durable, shared or read-only, a projection, or the store of a replica or state machine. */

@@ -1,8 +1,8 @@
 import { map, type Observable } from 'rxjs';
 
-import type { Client, Synced } from '../client.js';
-import { MemoirError, type CoreStore, type Tables } from '../core.js';
-import type { Query } from '../query.js';
+import type { Client, Synced } from '../entries/client.js';
+import { MemoirError, type CoreStore, type Tables } from '../entries/core.js';
+import type { Query } from '../entries/query.js';
 
 /** One query on a client or on a local store. */
 export interface LiveSource {

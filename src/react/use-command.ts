@@ -1,8 +1,8 @@
 import { useCallback, useInsertionEffect, useRef, useState } from 'react';
 
-import type { Client } from '../client.js';
-import type { Tables } from '../core.js';
-import type { AnswerOf, InputOf } from '../fsm.js';
+import type { Client } from '../entries/client.js';
+import type { Tables } from '../entries/core.js';
+import type { AnswerOf, InputOf } from '../entries/fsm.js';
 
 /** What `useCommand` returns. */
 export interface CommandState<I extends readonly unknown[], A> {

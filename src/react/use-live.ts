@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useSyncExternalStore } from 'react';
 
-import type { Synced } from '../client.js';
-import type { Query } from '../query.js';
+import type { Synced } from '../entries/client.js';
+import type { Query } from '../entries/query.js';
 import { liveSource, type LiveSource } from './live-source.js';
 import { ResultSnapshots } from './result-snapshots.js';
 import { rowReuser } from './reuse-rows.js';

@@ -1,4 +1,4 @@
-import { MemoirError } from '../index.js';
+import { MemoirError } from '../entries/index.js';
 
 /** The limits of a server. Each is a whole number, or `Infinity` for none. Those per user hold in each process. */
 export interface ServerLimits {

@@ -1,5 +1,5 @@
 import { clock } from '../fsm/clock.js';
-import { MemoirError } from '../index.js';
+import { MemoirError } from '../entries/index.js';
 import type { User } from '../protocol/caller.js';
 import type { RequestHead } from './http/exchange.js';
 import { ProblemError } from './http/problems.js';

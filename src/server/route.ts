@@ -1,4 +1,4 @@
-import type { EventSchemas, ReadableStore, Tables } from '../index.js';
+import type { EventSchemas, ReadableStore, Tables } from '../entries/index.js';
 import type { Reply } from './http/exchange.js';
 import type { ServerLimits } from './limits.js';
 import type { RequestContext } from './request-context.js';

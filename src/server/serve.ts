@@ -1,4 +1,4 @@
-import type { EventSchemas, NoEvents, ReadableStore, Tables } from '../index.js';
+import type { EventSchemas, NoEvents, ReadableStore, Tables } from '../entries/index.js';
 import type { User } from '../protocol/caller.js';
 import { host } from './host.js';
 import { RESPOND, type Respond } from './http/exchange.js';

@@ -1,4 +1,4 @@
-import { purely, type AnyFact, type Decider } from '../index.js';
+import { purely, type AnyFact, type Decider } from '../entries/index.js';
 import { findDifference } from './difference.js';
 
 /** The expected error: a part of its message, a pattern that the message matches, or a predicate of the error. */

@@ -1,6 +1,6 @@
-import type { Commands, Entry, Fsm } from '../fsm.js';
+import type { Commands, Entry, Fsm } from '../entries/fsm.js';
 import { COMPACT } from '../fsm/read-only-store.js';
-import { MemoirError, type Tables } from '../index.js';
+import { MemoirError, type Tables } from '../entries/index.js';
 import { withShiftedClock } from './shifted-clock.js';
 import { findDifference } from './difference.js';
 import type { OtherProcess } from './other-process.js';

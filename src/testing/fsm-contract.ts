@@ -1,7 +1,7 @@
 import type fastCheck from 'fast-check';
 import type { Arbitrary, ArrayConstraints, Parameters } from 'fast-check';
-import type { Commands, Fsm, InputOf } from '../fsm.js';
-import { MemoirError, type EventSchemas, type NoEvents, type Tables } from '../index.js';
+import type { Commands, Fsm, InputOf } from '../entries/fsm.js';
+import { MemoirError, type EventSchemas, type NoEvents, type Tables } from '../entries/index.js';
 import { FsmChecks, type CommandLog, type AnyFsm } from './fsm-checks.js';
 import type { OtherProcess } from './other-process.js';
 

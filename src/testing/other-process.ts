@@ -1,4 +1,4 @@
-import type { Entry } from '../fsm.js';
+import type { Entry } from '../entries/fsm.js';
 
 /** Where another process, with another time, time zone and language, finds the function that creates the machine. */
 export interface OtherProcess {

@@ -1,10 +1,10 @@
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { commandOn } from '../../src/fsm.js';
-import { table } from '../../src/index.js';
+import { commandOn } from '../../src/entries/fsm.js';
+import { table } from '../../src/entries/index.js';
 import { IndexedDb } from '../../src/platform/indexed-db.js';
-import { queryOn } from '../../src/query.js';
+import { queryOn } from '../../src/entries/query.js';
 import { deskCommands, deskTables, query, servedDesk, watch, type Link } from '../support/synced-desk.js';
 
 const all = query('tickets', { select: ['votes', 'note'] });

@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { openStore, table } from '../../src/index.js';
-import { indexedDbLog } from '../../src/log-indexeddb.js';
+import { openStore, table } from '../../src/entries/index.js';
+import { indexedDbLog } from '../../src/entries/log-indexeddb.js';
 import { IndexedDbBlockStore } from '../../src/log/indexeddb/indexeddb-block-store.js';
 import type { LogContent } from '../../src/log/indexeddb/stored-blocks.js';
 import { answerTo, IndexedDb } from '../../src/platform/indexed-db.js';

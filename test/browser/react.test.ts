@@ -6,12 +6,12 @@ import { createRoot, hydrateRoot } from 'react-dom/client';
 import { renderToReadableStream, renderToString } from 'react-dom/server';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { createStore, table, type View as Db } from '../../src/core.js';
-import type { Rejection } from '../../src/fsm.js';
-import { openStore } from '../../src/index.js';
-import { indexedDbLog } from '../../src/log-indexeddb.js';
-import { param, queryOn } from '../../src/query.js';
-import { useCommand, useLive, useStatus } from '../../src/react.js';
+import { createStore, table, type View as Db } from '../../src/entries/core.js';
+import type { Rejection } from '../../src/entries/fsm.js';
+import { openStore } from '../../src/entries/index.js';
+import { indexedDbLog } from '../../src/entries/log-indexeddb.js';
+import { param, queryOn } from '../../src/entries/query.js';
+import { useCommand, useLive, useStatus } from '../../src/entries/react.js';
 import { query, servedDesk, ticket } from '../support/synced-desk.js';
 
 declare const document: { createElement(tag: string): Element & { textContent: string; innerHTML: string } };

@@ -5,7 +5,7 @@
 import * as t from 'io-ts';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { createStore, table } from '../../src/index.js';
+import { createStore, table } from '../../src/entries/index.js';
 import { difference } from './on-memdb.js';
 
 const Item = t.readonly(

@@ -1,4 +1,4 @@
-import { createStore, MemoirError, type Store, type View } from '../../src/index.js';
+import { createStore, MemoirError, type Store, type View } from '../../src/entries/index.js';
 import type { History, Query, Statement, Step } from './history.js';
 import { forms, tables, type Row, type TableName } from './schema.js';
 

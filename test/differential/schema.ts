@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import { table } from '../../src/index.js';
+import { table } from '../../src/entries/index.js';
 
 /** A row of either table. It must match `Row` in memdb/schema.go. */
 export const Row = t.readonly(

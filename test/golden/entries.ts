@@ -1,5 +1,5 @@
-import { createFsm, type Answer } from '../../src/fsm.js';
-import { serve } from '../../src/server.js';
+import { createFsm, type Answer } from '../../src/entries/fsm.js';
+import { serve } from '../../src/entries/server.js';
 import { add, authenticate, bankCommands, open, poster, queue, servedTables } from '../support/served-bank.js';
 
 export const createBank = () => createFsm({ tables: servedTables, commands: bankCommands });

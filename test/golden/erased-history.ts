@@ -1,4 +1,4 @@
-import type { DurableStore, Store } from '../../src/index.js';
+import type { DurableStore, Store } from '../../src/entries/index.js';
 import { write, type goldenTables } from './history.js';
 
 type Tables = typeof goldenTables;

@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import { bytes, createStore, date, table, type DurableStore, type Store } from '../../src/index.js';
+import { bytes, createStore, date, table, type DurableStore, type Store } from '../../src/entries/index.js';
 import { timeAfter } from './history.js';
 
 const Line = t.strict({ sku: t.string, n: t.Int });

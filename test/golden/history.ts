@@ -1,6 +1,14 @@
 import * as t from 'io-ts';
 
-import { bytes, createStore, date, table, type DurableStore, type Store, type StoreOptions } from '../../src/index.js';
+import {
+  bytes,
+  createStore,
+  date,
+  table,
+  type DurableStore,
+  type Store,
+  type StoreOptions,
+} from '../../src/entries/index.js';
 
 interface Tree {
   readonly label: string;

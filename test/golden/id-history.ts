@@ -1,4 +1,4 @@
-import type { DurableStore } from '../../src/index.js';
+import type { DurableStore } from '../../src/entries/index.js';
 import type { eventTables } from './event-history.js';
 
 /** Writes a batch with an id, two without, and one with an id, and a snapshot after the second. */

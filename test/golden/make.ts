@@ -7,9 +7,9 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { avro } from '../../src/avro.js';
-import { json, openStore, type DurableStore } from '../../src/index.js';
-import { fileLog } from '../../src/log-file.js';
+import { avro } from '../../src/entries/avro.js';
+import { json, openStore, type DurableStore } from '../../src/entries/index.js';
+import { fileLog } from '../../src/entries/log-file.js';
 import { writeErased } from './erased-history.js';
 import { writeIds } from './id-history.js';
 import { eventTables, goldenEvents, writeEvents } from './event-history.js';

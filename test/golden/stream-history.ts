@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import { table, type DurableStore } from '../../src/index.js';
+import { table, type DurableStore } from '../../src/entries/index.js';
 
 export const streamOptions = {
   tables: { people: table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id' }) },

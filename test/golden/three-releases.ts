@@ -1,7 +1,7 @@
 // The releases that have written the folders `releases-…`. Never change them.
 import * as t from 'io-ts';
 
-import { event, openStore, table, type LogPlan } from '../../src/index.js';
+import { event, openStore, table, type LogPlan } from '../../src/entries/index.js';
 import type { Store } from '../model/harness/store-types.js';
 
 const text = t.union([t.string, t.undefined]);

@@ -10,7 +10,7 @@ import { ValueError } from '../../src/codecs/bytes/value-error.js';
 import { migratingReaders } from '../../src/codecs/evolution/schema-readers.js';
 import { bytes, date } from '../../src/codecs/values/date-and-bytes.js';
 import { definitionOf } from '../../src/codecs/definitions/table.js';
-import { createStore, MemoirError, table, type Events, type Table, type Tables } from '../../src/index.js';
+import { createStore, MemoirError, table, type Events, type Table, type Tables } from '../../src/entries/index.js';
 import { BatchDecoder } from '../../src/log/format/batch-coder.js';
 import { batchFormat } from '../../src/log/format/batch-schema.js';
 import type { AnyBatch, AnyChange, AnyEvent } from '../../src/log/batch.js';

@@ -2,7 +2,7 @@ import { describe, it } from 'vitest';
 
 import { ByteWriter } from '../../src/codecs/bytes/byte-writer.js';
 import type { WrittenSchema } from '../../src/log/byte-log.js';
-import { byteLogContract, type ByteLogContractOptions } from '../../src/testing.js';
+import { byteLogContract, type ByteLogContractOptions } from '../../src/entries/testing.js';
 
 export function schemaOf(fingerprint: string): WrittenSchema {
   return {

@@ -1,14 +1,14 @@
 import * as t from 'io-ts';
 
-import { table } from '../../src/index.js';
-import { commandOn, createFsm } from '../../src/fsm.js';
+import { table } from '../../src/entries/index.js';
+import { commandOn, createFsm } from '../../src/entries/fsm.js';
 import {
   linearizable,
   simulateCluster,
   type ClusterOptions,
   type Operation,
   type SequentialModel,
-} from '../../src/testing.js';
+} from '../../src/entries/testing.js';
 import { TestRandom } from './test-random.js';
 
 const tables = { counters: table(t.strict({ key: t.string, n: t.number }), { primaryKey: 'key' }) };

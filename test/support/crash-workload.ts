@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
 import type { SyncStore } from '../../src/full-store/types/writable-store.js';
-import { createStore, table, type DurableStore } from '../../src/index.js';
+import { createStore, table, type DurableStore } from '../../src/entries/index.js';
 
 export const crashTables = {
   items: table(t.strict({ id: t.string, n: t.Int, tags: t.array(t.string) }), {

@@ -1,8 +1,8 @@
 import { onTestFinished } from 'vitest';
 
-import { connect } from '../../src/client.js';
-import { createStore, type Tables } from '../../src/index.js';
-import { serve, sessionTables } from '../../src/server.js';
+import { connect } from '../../src/entries/client.js';
+import { createStore, type Tables } from '../../src/entries/index.js';
+import { serve, sessionTables } from '../../src/entries/server.js';
 
 type Rows = Readonly<Record<string, readonly object[]>>;
 type Handler = (request: Request) => Promise<Response>;

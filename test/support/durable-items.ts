@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import { openStore, table, type DurableStore, type LogPlan, type OpenOptions } from '../../src/index.js';
+import { openStore, table, type DurableStore, type LogPlan, type OpenOptions } from '../../src/entries/index.js';
 import type { MemoryMedium } from './memory-byte-log.js';
 
 // A durable store with one table, on a log in memory.

@@ -3,8 +3,8 @@ import { createInterface } from 'node:readline';
 
 import * as t from 'io-ts';
 
-import { effects, openStore, table } from '../../src/index.js';
-import { fileLog, type FileLogOptions } from '../../src/log-file.js';
+import { effects, openStore, table } from '../../src/entries/index.js';
+import { fileLog, type FileLogOptions } from '../../src/entries/log-file.js';
 import type { Sent } from './event-receiver.js';
 
 const tables = { last: table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' }) };

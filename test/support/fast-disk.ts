@@ -1,4 +1,4 @@
-import type { Disk } from '../../src/log-file.js';
+import type { Disk } from '../../src/entries/log-file.js';
 import { nodeDisk } from '../../src/log/file/host/node-disk.js';
 
 const start = Date.now();

@@ -1,4 +1,4 @@
-import type { FileLogOptions } from '../../src/log-file.js';
+import type { FileLogOptions } from '../../src/entries/log-file.js';
 import { MemoirError } from '../../src/platform/errors.js';
 import type { ByteLog, Entry } from '../../src/log/byte-log.js';
 import { equalBytes } from '../../src/log/format/frame.js';

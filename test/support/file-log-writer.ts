@@ -3,8 +3,8 @@
  * `node file-log-writer DIR ROLE`. Prints `open HEAD` or `refused CODE`, then `have OFFSET` for each acknowledged or
  * read entry, and `failed CODE` if an append fails.
  */
-import type { MemoirError } from '../../src/index.js';
-import { fileLog } from '../../src/log-file.js';
+import type { MemoirError } from '../../src/entries/index.js';
+import { fileLog } from '../../src/entries/log-file.js';
 
 const [dir, role] = process.argv.slice(2) as [string, 'write' | 'hold' | 'follow'];
 const print = (text: string) => process.stdout.write(`${text}\n`);

@@ -2,7 +2,7 @@
 // their expected rows from all batches, independently of the tested code.
 import * as t from 'io-ts';
 
-import { projection, table } from '../../src/index.js';
+import { projection, table } from '../../src/entries/index.js';
 import { base, events, totals } from './order-projections.js';
 
 /** When folds fail. */

@@ -10,7 +10,7 @@ import {
   type Store,
   type StoreOptions,
   type View,
-} from '../../src/index.js';
+} from '../../src/entries/index.js';
 import { EncodedLog } from '../../src/features/encoding/encoded-log.js';
 import { idle } from './background-work.js';
 

@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { onTestFinished } from 'vitest';
 
-import { openStore, table, type DurableStore, type MemoirError, type Tables } from '../../src/index.js';
-import type { FileLogOptions } from '../../src/log-file.js';
+import { openStore, table, type DurableStore, type MemoirError, type Tables } from '../../src/entries/index.js';
+import type { FileLogOptions } from '../../src/entries/log-file.js';
 import { idle } from './background-work.js';
 import { SimulatedDisk } from './simulated-disk.js';
 import { SimulatedHost } from './simulated-host.js';

@@ -1,7 +1,7 @@
 import type { Observable } from 'rxjs';
 import { expect } from 'vitest';
 
-import { MemoirError } from '../../src/index.js';
+import { MemoirError } from '../../src/entries/index.js';
 
 const thrown: unknown[] = [];
 

@@ -10,7 +10,7 @@ import {
   type Keep,
   type LogPlan,
   type MemoirError,
-} from '../../src/index.js';
+} from '../../src/entries/index.js';
 import type { MemoryMedium, WriteFault } from './memory-byte-log.js';
 
 export interface Item {

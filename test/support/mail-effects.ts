@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import { effects, table, type EffectContext, type EffectOptions } from '../../src/index.js';
+import { effects, table, type EffectContext, type EffectOptions } from '../../src/entries/index.js';
 import { platform } from '../../src/platform/platform.js';
 
 // A store whose events send mails.

@@ -7,11 +7,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as t from 'io-ts';
 
-import { avro } from '../../src/avro.js';
+import { avro } from '../../src/entries/avro.js';
 import { batchFormat } from '../../src/log/format/batch-schema.js';
 import { readSchema } from '../../src/codecs/schema/store-schema.js';
-import { createStore, describeSchema, openStore, table, type Store, type DurableStore } from '../../src/index.js';
-import { fileLog } from '../../src/log-file.js';
+import {
+  createStore,
+  describeSchema,
+  openStore,
+  table,
+  type Store,
+  type DurableStore,
+} from '../../src/entries/index.js';
+import { fileLog } from '../../src/entries/log-file.js';
 
 /** The log encodes this many batches together. */
 const SEGMENT = 1024;

@@ -1,6 +1,6 @@
 // A byte log in memory that can be reopened, with injected faults.
-import type { ByteLog, Entry, LogPlan, LogStart, SnapshotStore, WrittenSchema } from '../../src/index.js';
-import { json, MemoirError, type ByteCodec } from '../../src/index.js';
+import type { ByteLog, Entry, LogPlan, LogStart, SnapshotStore, WrittenSchema } from '../../src/entries/index.js';
+import { json, MemoirError, type ByteCodec } from '../../src/entries/index.js';
 import { concat } from './async-iterables.js';
 
 /** A fault of the next write: it is refused, or its outcome is unknown while its data is stored or lost. */

@@ -2,7 +2,7 @@
 // independently of the tested code.
 import * as t from 'io-ts';
 
-import { projection, table, valueProjection } from '../../src/index.js';
+import { projection, table, valueProjection } from '../../src/entries/index.js';
 
 export const orders = table(t.strict({ id: t.string, customer: t.string, cents: t.Int }), {
   primaryKey: 'id',

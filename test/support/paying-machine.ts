@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
-import { commandOn, createFsm, Rejection, type Answer, type Entry, type StateMachine } from '../../src/fsm.js';
-import { decideOn, decider, table, type FactOf } from '../../src/index.js';
+import { commandOn, createFsm, Rejection, type Answer, type Entry, type StateMachine } from '../../src/entries/fsm.js';
+import { decideOn, decider, table, type FactOf } from '../../src/entries/index.js';
 import { concat } from './async-iterables.js';
 
 // Accounts as event streams, in a state machine.

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { NAMES, type Cluster } from '../../examples/raft-task-server/cluster.js';
-import type { Operation, SequentialModel } from '../../src/testing.js';
+import type { Operation, SequentialModel } from '../../src/entries/testing.js';
 
 /** A request to move an instance to a state, or to read its state. */
 interface Input {

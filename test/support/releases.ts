@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import * as z from 'zod';
 
-import { openStore, table, type LogPlan } from '../../src/index.js';
-import { fileLog } from '../../src/log-file.js';
+import { openStore, table, type LogPlan } from '../../src/entries/index.js';
+import { fileLog } from '../../src/entries/log-file.js';
 import type { Row, Store } from '../model/harness/store-types.js';
 
 /** The options of a store. The tests change its definitions freely, so it is typed loosely. */

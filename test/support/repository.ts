@@ -32,6 +32,6 @@ export function entryFiles(): string[] {
     readonly exports: Readonly<Record<string, string | { readonly default: string }>>;
   };
   return Object.values(manifest.exports).flatMap((target) =>
-    typeof target === 'string' ? [] : [target.default.replace('./dist/', 'src/').replace(/\.js$/, '.ts')],
+    typeof target === 'string' ? [] : [target.default.replace('./dist/', 'src/entries/').replace(/\.js$/, '.ts')],
   );
 }

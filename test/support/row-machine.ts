@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
-import { table, type Projection, type Tables } from '../../src/index.js';
-import { commandOn, createFsm, type FsmOptions, type FsmSnapshot } from '../../src/fsm.js';
+import { table, type Projection, type Tables } from '../../src/entries/index.js';
+import { commandOn, createFsm, type FsmOptions, type FsmSnapshot } from '../../src/entries/fsm.js';
 import { concat } from './async-iterables.js';
 
 const Row = t.strict({ id: t.string, n: t.number });

@@ -4,7 +4,7 @@ import * as t from 'io-ts';
 import * as v from 'valibot';
 import * as z from 'zod';
 
-import { bytes, date, table, type Schema } from '../../src/index.js';
+import { bytes, date, table, type Schema } from '../../src/entries/index.js';
 
 export interface Tree {
   readonly label: string;

@@ -1,8 +1,14 @@
 import * as t from 'io-ts';
 
-import { commandOn, Rejection } from '../../src/fsm.js';
-import { createStore, table } from '../../src/index.js';
-import { serve, sessionTables, type CommandsResponse, type RequestHead, type ServerHandler } from '../../src/server.js';
+import { commandOn, Rejection } from '../../src/entries/fsm.js';
+import { createStore, table } from '../../src/entries/index.js';
+import {
+  serve,
+  sessionTables,
+  type CommandsResponse,
+  type RequestHead,
+  type ServerHandler,
+} from '../../src/entries/server.js';
 import type { RequestContext } from '../../src/server/request-context.js';
 import type { Route } from '../../src/server/route.js';
 import { serveRoutes } from '../../src/server/serve.js';

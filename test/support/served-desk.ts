@@ -1,10 +1,10 @@
 import * as t from 'io-ts';
 import { onTestFinished } from 'vitest';
 
-import { commandOn } from '../../src/fsm.js';
-import { createStore, table } from '../../src/index.js';
+import { commandOn } from '../../src/entries/fsm.js';
+import { createStore, table } from '../../src/entries/index.js';
 import { fromWire, toWire } from '../../src/protocol/wire-values.js';
-import { serve, sessionTables, type ServerHandler } from '../../src/server.js';
+import { serve, sessionTables, type ServerHandler } from '../../src/entries/server.js';
 import { authenticate, postRequest } from './served-bank.js';
 
 const projects = table(t.strict({ id: t.string, budget: t.number }), { primaryKey: 'id' });

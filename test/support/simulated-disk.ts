@@ -1,4 +1,4 @@
-import type { Disk, DiskFile } from '../../src/log-file.js';
+import type { Disk, DiskFile } from '../../src/entries/log-file.js';
 import type { FileIdentity, SyncDisk, SyncDiskFile } from '../../src/log/file/host/disk.js';
 
 // A disk in memory that loses unsynced data in a crash, and fails at given calls. It behaves like Linux: written bytes

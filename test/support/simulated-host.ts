@@ -1,4 +1,4 @@
-import { fileLog, type Disk, type FileLogOptions, type FileLogPlan, type Host } from '../../src/log-file.js';
+import { fileLog, type Disk, type FileLogOptions, type FileLogPlan, type Host } from '../../src/entries/log-file.js';
 
 /** The host of a simulated log: its processes, tokens and timers. Timers fire only when `fireTimers` is called. */
 export class SimulatedHost {

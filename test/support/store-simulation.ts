@@ -1,9 +1,9 @@
 import * as t from 'io-ts';
 
-import { avro } from '../../src/avro.js';
-import { createStore, MemoirError, openStore, readSnapshot, table } from '../../src/index.js';
-import type { DurableStore, Keep, Store, VerifiedSnapshot } from '../../src/index.js';
-import type { FileLogOptions } from '../../src/log-file.js';
+import { avro } from '../../src/entries/avro.js';
+import { createStore, MemoirError, openStore, readSnapshot, table } from '../../src/entries/index.js';
+import type { DurableStore, Keep, Store, VerifiedSnapshot } from '../../src/entries/index.js';
+import type { FileLogOptions } from '../../src/entries/log-file.js';
 import { SimulatedDisk, type DiskFault } from './simulated-disk.js';
 import { SimulatedHost } from './simulated-host.js';
 import { TestRandom } from './test-random.js';

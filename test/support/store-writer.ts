@@ -4,8 +4,8 @@
  */
 import { writeSync } from 'node:fs';
 
-import { openStore } from '../../src/index.js';
-import { fileLog } from '../../src/log-file.js';
+import { openStore } from '../../src/entries/index.js';
+import { fileLog } from '../../src/entries/log-file.js';
 import { crashTables, submit } from './crash-workload.js';
 import { TestRandom } from './test-random.js';
 

@@ -2,11 +2,11 @@ import * as t from 'io-ts';
 import type { Observable } from 'rxjs';
 import { onTestFinished } from 'vitest';
 
-import { connect, type Synced } from '../../src/client.js';
-import { commandOn, Rejection } from '../../src/fsm.js';
-import { createStore, table } from '../../src/index.js';
-import { queryOn } from '../../src/query.js';
-import { serve, sessionTables } from '../../src/server.js';
+import { connect, type Synced } from '../../src/entries/client.js';
+import { commandOn, Rejection } from '../../src/entries/fsm.js';
+import { createStore, table } from '../../src/entries/index.js';
+import { queryOn } from '../../src/entries/query.js';
+import { serve, sessionTables } from '../../src/entries/server.js';
 
 const Ticket = t.strict({ id: t.string, team: t.string, rank: t.number, votes: t.number, note: t.string });
 const tickets = table(Ticket, {

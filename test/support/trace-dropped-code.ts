@@ -4,7 +4,7 @@
  */
 import * as t from 'io-ts';
 
-import { createStore, table } from '../../src/index.js';
+import { createStore, table } from '../../src/entries/index.js';
 
 const Task = t.strict({ id: t.string, status: t.string, priority: t.number });
 const tasks = table(Task, { primaryKey: 'id', indexes: { byStatus: ['status'], byPriority: ['priority'] } });

@@ -6,8 +6,8 @@ import { writeSync } from 'node:fs';
 
 import * as t from 'io-ts';
 
-import { openStore, table, upgrade } from '../../src/index.js';
-import { fileLog } from '../../src/log-file.js';
+import { openStore, table, upgrade } from '../../src/entries/index.js';
+import { fileLog } from '../../src/entries/log-file.js';
 
 const oldCustomers = table(t.strict({ id: t.Int, street: t.string }), { primaryKey: 'id' });
 const tables = {

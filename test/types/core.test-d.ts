@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { expectTypeOf, it } from 'vitest';
 
-import { createStore, table, type CoreStore, type View, type ViewOf } from '../../src/core.js';
-import { createStore as createFullStore } from '../../src/index.js';
+import { createStore, table, type CoreStore, type View, type ViewOf } from '../../src/entries/core.js';
+import { createStore as createFullStore } from '../../src/entries/index.js';
 
 const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 

@@ -1,9 +1,9 @@
 import * as t from 'io-ts';
 import { describe, expectTypeOf, it } from 'vitest';
 
-import { openControlSocket } from '../../src/control.js';
+import { openControlSocket } from '../../src/entries/control.js';
 import type { SyncStore } from '../../src/full-store/types/writable-store.js';
-import { openStore, table, undoStacks } from '../../src/index.js';
+import { openStore, table, undoStacks } from '../../src/entries/index.js';
 import type {
   Appended,
   DurableStore,
@@ -14,9 +14,9 @@ import type {
   SharedStore,
   Store,
   Unchanged,
-} from '../../src/index.js';
-import type { SharedLogPlan } from '../../src/log-shared.js';
-import { metrics, type StoreMetrics } from '../../src/metrics.js';
+} from '../../src/entries/index.js';
+import type { SharedLogPlan } from '../../src/entries/log-shared.js';
+import { metrics, type StoreMetrics } from '../../src/entries/metrics.js';
 import { tables } from './fixture.js';
 
 type S = typeof tables;

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { MemoirError, type StoreStats } from '../../index.js';
+import { MemoirError, type StoreStats } from '../../entries/index.js';
 import type { TableInfo } from '../answers.js';
 import { boundsOf, offsetAsked, type Answer } from '../inspected.js';
 import { readAt, sizesIn, tableIn, type Source } from '../source.js';

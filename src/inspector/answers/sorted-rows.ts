@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import { compareKeys, decodeKey, encodeKey, type Key, type KeyPart } from '../../index.js';
+import { compareKeys, decodeKey, encodeKey, type Key, type KeyPart } from '../../entries/index.js';
 import { cutText } from '../shown.js';
 import type { AnyTable, Moment, Row } from '../source.js';
 import type { WorkLimit } from '../work-limit.js';

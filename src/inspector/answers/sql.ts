@@ -1,4 +1,4 @@
-import { messageOf } from '../../index.js';
+import { messageOf } from '../../entries/index.js';
 import type { Fields, SqlAnswer } from '../answers.js';
 import { offsetAsked, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';

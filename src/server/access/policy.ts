@@ -1,8 +1,8 @@
-import { MemoirError } from '../../index.js';
-import type { Codec, DomainEvent, EventSchemas, Tables, View } from '../../index.js';
+import { MemoirError } from '../../entries/index.js';
+import type { Codec, DomainEvent, EventSchemas, Tables, View } from '../../entries/index.js';
 import type { User } from '../../protocol/caller.js';
 import type { Described } from '../../protocol/definitions.js';
-import { queryOnView, selectionOf, type Condition, type Query, type UntypedQueryBuilder } from '../../query.js';
+import { queryOnView, selectionOf, type Condition, type Query, type UntypedQueryBuilder } from '../../entries/query.js';
 import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';

@@ -1,5 +1,5 @@
 import { expiredRefusal, refusalOf, type Call } from '../../fsm/run-once.js';
-import { MemoirError } from '../../index.js';
+import { MemoirError } from '../../entries/index.js';
 import type { User } from '../../protocol/caller.js';
 import type { Refusal, WireCommand } from '../../protocol/commands.js';
 import { digestOf, fromWire } from '../../protocol/wire-values.js';

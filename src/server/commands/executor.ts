@@ -1,5 +1,5 @@
 import type { Call, CallResult } from '../../fsm/run-once.js';
-import type { Position } from '../../index.js';
+import type { Position } from '../../entries/index.js';
 import type { ServedCommand } from './served-command.js';
 
 /** A command that is ready to run. */

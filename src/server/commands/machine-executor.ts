@@ -1,6 +1,6 @@
 import { ENCODE_CALL, type ReplicatedFsm } from '../../fsm/replicated-fsm.js';
 import type { Answer } from '../../fsm/types.js';
-import { MemoirError } from '../../index.js';
+import { MemoirError } from '../../entries/index.js';
 import { ProblemError } from '../http/problems.js';
 import type { Propose } from '../options.js';
 import type { Execute } from './executor.js';

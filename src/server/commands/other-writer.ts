@@ -1,4 +1,4 @@
-import type { SharedStore, Tables } from '../../index.js';
+import type { SharedStore, Tables } from '../../entries/index.js';
 import { host } from '../host.js';
 import type { Reply } from '../http/exchange.js';
 import { ProblemError } from '../http/problems.js';

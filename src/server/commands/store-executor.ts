@@ -1,7 +1,7 @@
 import { Rejection } from '../../fsm/rejection.js';
 import { idOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../fsm/run-once.js';
-import { MemoirError } from '../../index.js';
-import type { ErrorCode, Meta, Tables, Transaction } from '../../index.js';
+import { MemoirError } from '../../entries/index.js';
+import type { ErrorCode, Meta, Tables, Transaction } from '../../entries/index.js';
 import { callInfo } from '../../protocol/caller.js';
 import { ProblemError } from '../http/problems.js';
 import type { Executed, Job } from './executor.js';

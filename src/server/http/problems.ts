@@ -1,5 +1,5 @@
-import { MemoirError } from '../../index.js';
-import type { ErrorCode } from '../../index.js';
+import { MemoirError } from '../../entries/index.js';
+import type { ErrorCode } from '../../entries/index.js';
 import type { Problem } from '../../protocol/problem.js';
 import { toWire } from '../../protocol/wire-values.js';
 import type { ServerLimits } from '../limits.js';

@@ -1,5 +1,5 @@
 import { clock } from '../../fsm/clock.js';
-import type { Batch, EventSchemas, Position, Tables } from '../../index.js';
+import type { Batch, EventSchemas, Position, Tables } from '../../entries/index.js';
 import { HEARTBEAT_MS } from '../../protocol/sync.js';
 import { host } from '../host.js';
 import { closedError, ProblemError } from '../http/problems.js';

@@ -1,4 +1,4 @@
-import type { RowChange } from '../../index.js';
+import type { RowChange } from '../../entries/index.js';
 import { PastRights } from '../access/past-rights.js';
 import type { Row, ServedTable } from '../access/policy.js';
 import { Rights } from '../access/rights.js';

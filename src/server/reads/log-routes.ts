@@ -1,4 +1,4 @@
-import type { Tables, View } from '../../index.js';
+import type { Tables, View } from '../../entries/index.js';
 import { PastRights } from '../access/past-rights.js';
 import type { Row } from '../access/policy.js';
 import { Rights } from '../access/rights.js';

@@ -1,4 +1,4 @@
-import type { Position, Tables, View } from '../../index.js';
+import type { Position, Tables, View } from '../../entries/index.js';
 import { PastRights } from '../access/past-rights.js';
 import { Rights } from '../access/rights.js';
 import { UserQuery } from '../access/user-query.js';

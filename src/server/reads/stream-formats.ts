@@ -1,4 +1,4 @@
-import type { Position } from '../../index.js';
+import type { Position } from '../../entries/index.js';
 import type { Problem } from '../../protocol/problem.js';
 import { toWire } from '../../protocol/wire-values.js';
 import type { Reply } from '../http/exchange.js';

@@ -1,4 +1,4 @@
-import type { Position } from '../../index.js';
+import type { Position } from '../../entries/index.js';
 import type { Problem } from '../../protocol/problem.js';
 import type { SyncError, SyncStart } from '../../protocol/sync.js';
 import { NDJSON } from '../reads/stream-formats.js';

@@ -1,5 +1,5 @@
 import { clock } from '../../fsm/clock.js';
-import type { Marker, Position } from '../../index.js';
+import type { Marker, Position } from '../../entries/index.js';
 import type { Problem } from '../../protocol/problem.js';
 import { SESSIONS } from '../../protocol/session-table-names.js';
 import { HEARTBEAT_MS } from '../../protocol/sync.js';

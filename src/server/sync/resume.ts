@@ -1,6 +1,6 @@
 import { clock } from '../../fsm/clock.js';
-import { MemoirError } from '../../index.js';
-import type { Position } from '../../index.js';
+import { MemoirError } from '../../entries/index.js';
+import type { Position } from '../../entries/index.js';
 import type { SyncResume } from '../../protocol/sync.js';
 import type { UserQuery } from '../access/user-query.js';
 import { ProblemError } from '../http/problems.js';

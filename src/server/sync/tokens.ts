@@ -1,4 +1,4 @@
-import type { Position } from '../../index.js';
+import type { Position } from '../../entries/index.js';
 import type { User } from '../../protocol/caller.js';
 import { isSameSignature, signerOf } from '../../protocol/signature.js';
 import type { SyncResume } from '../../protocol/sync.js';

@@ -1,6 +1,6 @@
-import { equalPlain } from '../../index.js';
+import { equalPlain } from '../../entries/index.js';
 import type { LogEntry } from './disk.js';
-import type { StateMachine } from '../../fsm.js';
+import type { StateMachine } from '../../entries/fsm.js';
 
 /** Checks the safety properties of Raft, and that all machines agree. Each method throws if a property is violated. */
 export class SafetyChecks {

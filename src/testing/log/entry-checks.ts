@@ -1,4 +1,4 @@
-import type { Entry, MemoirError } from '../../index.js';
+import type { Entry, MemoirError } from '../../entries/index.js';
 import { expectEqual, expectRejection } from './expectations.js';
 import { bodiesAfter, bodiesOf, SCHEMA, schemaOf, type LogCheck, type SecondWriter } from './log-check.js';
 

@@ -1,4 +1,4 @@
-import { MemoirError } from '../../index.js';
+import { MemoirError } from '../../entries/index.js';
 import { findDifference } from '../difference.js';
 
 /** Longer values are cut in messages. */

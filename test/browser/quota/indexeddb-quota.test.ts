@@ -4,8 +4,8 @@ import * as t from 'io-ts';
 import { expect, it, onTestFinished } from 'vitest';
 import { cdp } from 'vitest/browser';
 
-import { openStore, table } from '../../../src/index.js';
-import { indexedDbLog } from '../../../src/log-indexeddb.js';
+import { openStore, table } from '../../../src/entries/index.js';
+import { indexedDbLog } from '../../../src/entries/log-indexeddb.js';
 
 const page = globalThis as unknown as { location: { origin: string } };
 const tables = { notes: table(t.strict({ id: t.string, text: t.string, edits: t.number }), { primaryKey: 'id' }) };

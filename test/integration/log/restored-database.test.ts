@@ -3,9 +3,9 @@ import { join } from 'node:path';
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { openStore } from '../../../src/index.js';
-import { etcdLog } from '../../../src/log-etcd.js';
-import { jetstreamLog } from '../../../src/log-jetstream.js';
+import { openStore } from '../../../src/entries/index.js';
+import { etcdLog } from '../../../src/entries/log-etcd.js';
+import { jetstreamLog } from '../../../src/entries/log-jetstream.js';
 import { DatabaseCluster } from '../../support/database-cluster.js';
 import { tables } from '../../support/sharing/counters.js';
 

@@ -4,11 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as t from 'io-ts';
 import { describe, it } from 'vitest';
 
-import { openStore, table } from '../../../src/index.js';
-import { etcdLog } from '../../../src/log-etcd.js';
-import { jetstreamLog } from '../../../src/log-jetstream.js';
-import { postgresLog } from '../../../src/log-postgres.js';
-import type { SharedLogOptions, SharedLogPlan } from '../../../src/log-shared.js';
+import { openStore, table } from '../../../src/entries/index.js';
+import { etcdLog } from '../../../src/entries/log-etcd.js';
+import { jetstreamLog } from '../../../src/entries/log-jetstream.js';
+import { postgresLog } from '../../../src/entries/log-postgres.js';
+import type { SharedLogOptions, SharedLogPlan } from '../../../src/entries/log-shared.js';
 import { DatabaseCluster } from '../../support/database-cluster.js';
 import { PostgresServer } from '../../support/postgres-server.js';
 import { SlowProxy } from '../../support/slow-proxy.js';

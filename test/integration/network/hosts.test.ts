@@ -5,9 +5,9 @@ import express from 'express';
 import { Hono } from 'hono';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { createStore } from '../../../src/index.js';
-import { nodeHandler } from '../../../src/server-node.js';
-import type { ServerHandler } from '../../../src/server.js';
+import { createStore } from '../../../src/entries/index.js';
+import { nodeHandler } from '../../../src/entries/server-node.js';
+import type { ServerHandler } from '../../../src/entries/server.js';
 import { listen } from '../../support/listen.js';
 import { converged, nodeAgent, note, PATIENCE, runDirectly, setUp } from '../../support/network/board-checks.js';
 import type { Report } from '../../support/network/board-client.js';

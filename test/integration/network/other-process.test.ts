@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { createFsm } from '../../../src/fsm.js';
-import { openStore } from '../../../src/index.js';
-import { sharedLog } from '../../../src/log-shared.js';
-import { nodeHandler } from '../../../src/server-node.js';
+import { createFsm } from '../../../src/entries/fsm.js';
+import { openStore } from '../../../src/entries/index.js';
+import { sharedLog } from '../../../src/entries/log-shared.js';
+import { nodeHandler } from '../../../src/entries/server-node.js';
 import { listen } from '../../support/listen.js';
 import { BlockMedium } from '../../support/memory-block-store.js';
 import {

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { avro } from '../../../src/avro.js';
-import { createStore, json, openStore, readSnapshot } from '../../../src/index.js';
-import { fileLog } from '../../../src/log-file.js';
+import { avro } from '../../../src/entries/avro.js';
+import { createStore, json, openStore, readSnapshot } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
 import { eraseSome } from '../../golden/erased-history.js';
 import { eventsInMemory, eventTables, goldenEvents } from '../../golden/event-history.js';
 import { goldenTables, inMemory } from '../../golden/history.js';

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { avro } from '../../../src/avro.js';
-import { effects, event, json, table } from '../../../src/index.js';
-import { fileLog } from '../../../src/log-file.js';
+import { avro } from '../../../src/entries/avro.js';
+import { effects, event, json, table } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
 import { first, second } from '../../golden/three-releases.js';
 import { dataIn, openRelease, releaseFolder, rowsOf } from '../../support/releases.js';
 import { root } from '../../support/repository.js';

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { openStore, table, upgrade } from '../../../src/index.js';
-import { fileLog } from '../../../src/log-file.js';
+import { openStore, table, upgrade } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
 import { TestProcesses } from '../../support/test-processes.js';
 
 const oldCustomers = table(t.strict({ id: t.Int, street: t.string }), { primaryKey: 'id' });

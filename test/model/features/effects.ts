@@ -1,5 +1,5 @@
 // Each event of a committed batch is delivered, in the order of its stream, whatever the receiver has done before.
-import { effects as defineEffects, MemoirError } from '../../../src/index.js';
+import { effects as defineEffects, MemoirError } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { WRITABLE } from '../harness/kinds.js';
 import { expectMatch, expectTrue, Pattern } from '../harness/match.js';

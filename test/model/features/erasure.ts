@@ -1,4 +1,4 @@
-import type { ErasureReceipt } from '../../../src/index.js';
+import type { ErasureReceipt } from '../../../src/entries/index.js';
 import type { TestRandom } from '../../support/test-random.js';
 import { feature } from '../harness/feature.js';
 import { ERASABLE, IN_FILES } from '../harness/kinds.js';

@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import { MemoirError } from '../../../src/index.js';
+import { MemoirError } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
 import { attempt } from '../harness/outcome.js';

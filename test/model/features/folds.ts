@@ -1,7 +1,7 @@
 // Ready-made folds, each with the same result computed from all rows.
 import * as t from 'io-ts';
 
-import { average, count, groupBy, join, min, sum, topN } from '../../../src/folds.js';
+import { average, count, groupBy, join, min, sum, topN } from '../../../src/entries/folds.js';
 import { expectMatch } from '../harness/match.js';
 import { rowsOf, sortBy, type State } from '../harness/model.js';
 import type { Db, Row, Tables } from '../harness/store-types.js';

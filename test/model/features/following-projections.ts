@@ -1,5 +1,5 @@
 // Projections that run at their own pace, by `store.project`.
-import type { ProjectedStore } from '../../../src/index.js';
+import type { ProjectedStore } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
 import { attemptAsync } from '../harness/outcome.js';

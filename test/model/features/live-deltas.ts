@@ -1,6 +1,6 @@
 import type { Subscription } from 'rxjs';
 
-import { applyChanges, changesOf, queryOn, type Query } from '../../../src/query.js';
+import { applyChanges, changesOf, queryOn, type Query } from '../../../src/entries/query.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
 import { rowsOf, sortBy, type State } from '../harness/model.js';

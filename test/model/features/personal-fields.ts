@@ -1,5 +1,5 @@
 // Events and `meta` declare their personal fields. An erasure replaces exactly these, and searches no event for texts.
-import { event } from '../../../src/index.js';
+import { event } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { ERASABLE } from '../harness/kinds.js';
 import type { Row } from '../harness/store-types.js';

@@ -1,7 +1,7 @@
 // A projection of events, which can only be built from the log, and whose version changes while the store runs.
 import * as t from 'io-ts';
 
-import { valueProjection } from '../../../src/index.js';
+import { valueProjection } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { ALONE } from '../harness/kinds.js';
 import { expectMatch, expectTrue } from '../harness/match.js';

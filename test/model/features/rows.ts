@@ -1,7 +1,7 @@
 // The tables that all programs have, and their writes. Keys and texts are few, and some contain others.
 import * as t from 'io-ts';
 
-import { date } from '../../../src/index.js';
+import { date } from '../../../src/entries/index.js';
 import type { TestRandom } from '../../support/test-random.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';

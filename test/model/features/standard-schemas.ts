@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import * as z from 'zod';
 
 import { tagged } from '../../../src/codecs/values/codec.js';
-import type { Codec, Schema } from '../../../src/index.js';
+import type { Codec, Schema } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { statement, step, type TablePlan } from '../harness/part.js';
 import { CITIES, KEYS } from './rows.js';

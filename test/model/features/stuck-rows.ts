@@ -1,7 +1,7 @@
 // Locks that expire, and whose deletion sets a reference to null that a unique index allows only once.
 import * as t from 'io-ts';
 
-import { MemoirError } from '../../../src/index.js';
+import { MemoirError } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { rowsOf, sortBy, type Draft } from '../harness/model.js';
 import { Refusal } from '../harness/outcome.js';

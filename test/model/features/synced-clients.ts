@@ -1,7 +1,7 @@
-import { connect, type Client } from '../../../src/client.js';
-import { equalPlain } from '../../../src/index.js';
-import { queryOn, type Query } from '../../../src/query.js';
-import { serve, type ServerHandler } from '../../../src/server.js';
+import { connect, type Client } from '../../../src/entries/client.js';
+import { equalPlain } from '../../../src/entries/index.js';
+import { queryOn, type Query } from '../../../src/entries/query.js';
+import { serve, type ServerHandler } from '../../../src/entries/server.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
 import { rowsOf, type State } from '../harness/model.js';

@@ -1,4 +1,4 @@
-import { undoStacks, type NoEvents, type UndoStacks } from '../../../src/index.js';
+import { undoStacks, type NoEvents, type UndoStacks } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { WRITABLE } from '../harness/kinds.js';
 import { anyOf, expectTrue, matches } from '../harness/match.js';

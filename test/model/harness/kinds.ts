@@ -1,10 +1,10 @@
 // The kinds of store. Each has one that the program writes to, and one that it reads from; in some they are the same.
 import * as t from 'io-ts';
 
-import { commandOn, createFsm } from '../../../src/fsm.js';
-import { createStore, openReplica, openStore, readSnapshot } from '../../../src/index.js';
-import { fileLog } from '../../../src/log-file.js';
-import { sharedLog } from '../../../src/log-shared.js';
+import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { createStore, openReplica, openStore, readSnapshot } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
+import { sharedLog } from '../../../src/entries/log-shared.js';
 import { fastDisk } from '../../support/fast-disk.js';
 import type { BlockMedium } from '../../support/memory-block-store.js';
 import { expectMatch } from './match.js';

@@ -1,4 +1,4 @@
-import { MemoirError } from '../../../src/index.js';
+import { MemoirError } from '../../../src/entries/index.js';
 import { Mismatch } from './match.js';
 
 /** What a call has returned, or the code of the error that it has thrown. */

@@ -1,4 +1,4 @@
-import type { Codec, ErasureReceipt, Schema } from '../../../src/index.js';
+import type { Codec, ErasureReceipt, Schema } from '../../../src/entries/index.js';
 import type { TestRandom } from '../../support/test-random.js';
 import type { KindName } from './kinds.js';
 import type { Rules } from './model.js';

@@ -1,6 +1,6 @@
 // The definitions of a program are drawn at run time, so its stores are typed by these loose interfaces. The model
 // implements `Tx`, too: a statement is written once, and runs on both.
-import type { AnyStore, DurableStore, EventStream, Table } from '../../../src/index.js';
+import type { AnyStore, DurableStore, EventStream, Table } from '../../../src/entries/index.js';
 
 export type Row = Readonly<Record<string, unknown>>;
 export type Tables = Record<string, Table<Row, string, Record<string, readonly string[]>>>;

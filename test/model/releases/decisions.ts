@@ -1,5 +1,5 @@
 // The move that decides on a stream, which can have events of types that the release lacks.
-import { decideOn, decider } from '../../../src/index.js';
+import { decideOn, decider } from '../../../src/entries/index.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
 import { attemptAsync } from '../harness/outcome.js';
 import type { Dice } from './dice.js';

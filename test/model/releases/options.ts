@@ -1,7 +1,7 @@
 // Turns the definitions of a release into the options of a store.
 import * as z from 'zod';
 
-import { event, projection, table } from '../../../src/index.js';
+import { event, projection, table } from '../../../src/entries/index.js';
 import { dropListOf, nameOf, placesIn, type Definition, type Release } from './definitions.js';
 import { migrate, type BatchFacts, type Data } from './migration.js';
 import type { Change, Tx } from '../harness/store-types.js';

@@ -3,10 +3,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { avro } from '../../../src/avro.js';
-import { json } from '../../../src/index.js';
-import { fileLog } from '../../../src/log-file.js';
-import { sharedLog } from '../../../src/log-shared.js';
+import { avro } from '../../../src/entries/avro.js';
+import { json } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
+import { sharedLog } from '../../../src/entries/log-shared.js';
 import { fastDisk } from '../../support/fast-disk.js';
 import { BlockMedium } from '../../support/memory-block-store.js';
 import type { Mirror } from './options.js';

@@ -1,7 +1,7 @@
 // A synced client of any release. It stays open while the releases of the server come and go.
-import { connect, type Client } from '../../../src/client.js';
-import { queryOn, type Query } from '../../../src/query.js';
-import { serve, type ServerHandler } from '../../../src/server.js';
+import { connect, type Client } from '../../../src/entries/client.js';
+import { queryOn, type Query } from '../../../src/entries/query.js';
+import { serve, type ServerHandler } from '../../../src/entries/server.js';
 import { expectMatch, expectTrue, matches } from '../harness/match.js';
 import { attemptAsync, until } from '../harness/outcome.js';
 import type { Tables } from '../harness/store-types.js';

@@ -1,5 +1,5 @@
 // The processes of one run of a life, beside the model.
-import { openStore, type MemoirError, type SharedStore } from '../../../src/index.js';
+import { openStore, type MemoirError, type SharedStore } from '../../../src/entries/index.js';
 import { expectMatch, expectTrue, Mismatch, show } from '../harness/match.js';
 import { attemptAsync, until, type Outcome } from '../harness/outcome.js';
 import type { Store, Tables } from '../harness/store-types.js';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import type { View } from '../../../src/core.js';
-import type { Query } from '../../../src/query.js';
+import type { View } from '../../../src/entries/core.js';
+import type { Query } from '../../../src/entries/query.js';
 import { query, servedDesk, ticket, watch, type deskTables, type Link } from '../../support/synced-desk.js';
 
 const queries: readonly Query<unknown, View<typeof deskTables>>[] = [

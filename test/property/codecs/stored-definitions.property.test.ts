@@ -10,7 +10,7 @@ import {
   readSnapshot,
   storedDefinitions,
   table,
-} from '../../../src/index.js';
+} from '../../../src/entries/index.js';
 import { samples, type Sample } from '../../support/random-codecs.js';
 import { runs } from '../../support/runs.js';
 

@@ -7,8 +7,8 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { table } from '../../../src/index.js';
-import { commandOn, createFsm, Rejection, type Entry } from '../../../src/fsm.js';
+import { table } from '../../../src/entries/index.js';
+import { commandOn, createFsm, Rejection, type Entry } from '../../../src/entries/fsm.js';
 import { runs } from '../../support/runs.js';
 
 const Account = t.strict({ id: t.string, cents: t.Int });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { MemoirError } from '../../../src/index.js';
+import { MemoirError } from '../../../src/entries/index.js';
 import { payingMachine, restoredFrom } from '../../support/paying-machine.js';
 import { runs } from '../../support/runs.js';
 

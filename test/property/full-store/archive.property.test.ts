@@ -15,7 +15,7 @@ import {
   type Step,
   type Transaction,
   type View,
-} from '../../../src/index.js';
+} from '../../../src/entries/index.js';
 import { idle } from '../../support/background-work.js';
 import { runs } from '../../support/runs.js';
 import { SimulatedDisk } from '../../support/simulated-disk.js';

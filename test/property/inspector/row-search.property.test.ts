@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, table } from '../../../src/index.js';
+import { createStore, table } from '../../../src/entries/index.js';
 import { findRows, type Search } from '../../../src/inspector/answers/row-search.js';
 import { sortedRows } from '../../../src/inspector/answers/sorted-rows.js';
 import { readAt, tableIn, type Moment, type Row, type Source } from '../../../src/inspector/source.js';

@@ -4,7 +4,7 @@ import { queryOn, type Query } from 'memoir/query';
 import { describe, expect, it } from 'vitest';
 
 import { toWire } from '../../../src/protocol/wire-values.js';
-import { serve } from '../../../src/server.js';
+import { serve } from '../../../src/entries/server.js';
 import { RandomQueries } from '../../support/queries/random-queries.js';
 import { pick, randomSchema, randomTables, randomValue, randomWrites } from '../../support/queries/random-tables.js';
 import { relationsOf, type Loose } from '../../support/queries/random-tables.js';

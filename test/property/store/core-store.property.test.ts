@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, table, type CoreStore } from '../../../src/core.js';
-import { createStore as createFullStore } from '../../../src/index.js';
+import { createStore, table, type CoreStore } from '../../../src/entries/core.js';
+import { createStore as createFullStore } from '../../../src/entries/index.js';
 
 const tables = {
   tasks: table(t.strict({ id: t.number, rank: t.number }), {

@@ -6,7 +6,14 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, MemoirError, openStore, table, type TransactOptions, type ViewOf } from '../../../src/index.js';
+import {
+  createStore,
+  MemoirError,
+  openStore,
+  table,
+  type TransactOptions,
+  type ViewOf,
+} from '../../../src/entries/index.js';
 import { MemoryMedium } from '../../support/memory-byte-log.js';
 import { runs } from '../../support/runs.js';
 

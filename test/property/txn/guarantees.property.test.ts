@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, table, type ViewOf } from '../../../src/index.js';
+import { createStore, table, type ViewOf } from '../../../src/entries/index.js';
 import { runs } from '../../support/runs.js';
 import { folded, validators, type History, type Rows, type SeenBatch } from '../../support/validators.js';
 

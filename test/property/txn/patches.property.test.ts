@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, date, MemoirError, table } from '../../../src/index.js';
+import { createStore, date, MemoirError, table } from '../../../src/entries/index.js';
 
 const optional = { text: t.string, when: date, toString: t.string, 'a "b"': t.boolean };
 const required = { id: t.string, n: t.number, list: t.array(t.string), inner: t.strict({ n: t.Int }) };

@@ -1,4 +1,4 @@
-import { connect, type ConnectOptions } from '../../../src/client.js';
+import { connect, type ConnectOptions } from '../../../src/entries/client.js';
 import { commands, queries, query, tables } from './board.js';
 
 /** What a client tells the test. */

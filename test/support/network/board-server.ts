@@ -2,9 +2,9 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { openStore } from '../../../src/index.js';
-import { fileLog } from '../../../src/log-file.js';
-import { nodeHandler } from '../../../src/server-node.js';
+import { openStore } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
+import { nodeHandler } from '../../../src/entries/server-node.js';
 import { serveBoard, serverTables } from './serve-board.js';
 
 const log = fileLog({ dir: process.argv[2]!, segmentBytes: 50_000, snapshotEvery: { batches: 60 } });

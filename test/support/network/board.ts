@@ -1,9 +1,9 @@
 /** The application of the network tests. Servers, pages and clients in Node share it. */
 import * as t from 'io-ts';
 
-import { table, type Transaction } from '../../../src/core.js';
-import { commandOn, Rejection } from '../../../src/fsm.js';
-import { queryOn } from '../../../src/query.js';
+import { table, type Transaction } from '../../../src/entries/core.js';
+import { commandOn, Rejection } from '../../../src/entries/fsm.js';
+import { queryOn } from '../../../src/entries/query.js';
 
 const teams = table(t.strict({ id: t.string }), { primaryKey: 'id' });
 const members = table(t.strict({ teamId: t.string, user: t.string }), {

@@ -1,5 +1,5 @@
-import type { ReadableStore } from '../../../src/index.js';
-import { serve, sessionTables, type RequestHead, type ServerHandler } from '../../../src/server.js';
+import type { ReadableStore } from '../../../src/entries/index.js';
+import { serve, sessionTables, type RequestHead, type ServerHandler } from '../../../src/entries/server.js';
 import { commands, tables } from './board.js';
 
 export const serverTables = { ...tables, ...sessionTables() };

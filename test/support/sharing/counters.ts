@@ -1,11 +1,11 @@
 import * as t from 'io-ts';
 
-import { table } from '../../../src/index.js';
-import { etcdLog } from '../../../src/log-etcd.js';
-import { jetstreamLog } from '../../../src/log-jetstream.js';
-import { postgresLog } from '../../../src/log-postgres.js';
-import type { SharedLogOptions, SharedLogPlan } from '../../../src/log-shared.js';
-import type { SequentialModel } from '../../../src/testing.js';
+import { table } from '../../../src/entries/index.js';
+import { etcdLog } from '../../../src/entries/log-etcd.js';
+import { jetstreamLog } from '../../../src/entries/log-jetstream.js';
+import { postgresLog } from '../../../src/entries/log-postgres.js';
+import type { SharedLogOptions, SharedLogPlan } from '../../../src/entries/log-shared.js';
+import type { SequentialModel } from '../../../src/entries/testing.js';
 
 /** Counters, and each addition to one, by the id of its transaction. */
 export const tables = {

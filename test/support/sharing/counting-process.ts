@@ -8,7 +8,7 @@ import { writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { openStore, type SharedStore } from '../../../src/index.js';
+import { openStore, type SharedStore } from '../../../src/entries/index.js';
 import { openLog, tables, type Engine } from './counters.js';
 
 export interface ProcessOptions {

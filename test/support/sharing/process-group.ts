@@ -4,8 +4,8 @@ import { createInterface } from 'node:readline';
 
 import { expect } from 'vitest';
 
-import { openStore } from '../../../src/index.js';
-import { linearizable, type Operation } from '../../../src/testing.js';
+import { openStore } from '../../../src/entries/index.js';
+import { linearizable, type Operation } from '../../../src/entries/testing.js';
 import { counterModel, openLog, tables, type CounterInput } from './counters.js';
 import type { Line, ProcessOptions } from './counting-process.js';
 

@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { count, groupBy } from '../../../src/folds.js';
-import { effects, openStore, table } from '../../../src/index.js';
+import { count, groupBy } from '../../../src/entries/folds.js';
+import { effects, openStore, table } from '../../../src/entries/index.js';
 import type { BlockStore } from '../../../src/log/blocks/block-store.js';
 import { sharedLog, type SharedLogOptions } from '../../../src/log/blocks/shared-log.js';
 import { platform } from '../../../src/platform/platform.js';

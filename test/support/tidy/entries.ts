@@ -1,3 +1,5 @@
+import { posix } from 'node:path';
+
 import { declarations, type Parsed } from '../source.js';
 
 const BANNED_WORDS = ['Revision', 'Version', 'Commit', 'Record', 'Document', 'Util', 'Utils', 'Helper', 'Helpers'];
@@ -32,7 +34,7 @@ export function wordProblems(entry: Parsed): string[] {
 export function documentationProblems(entry: Parsed, files: readonly Parsed[]): string[] {
   const byPath = new Map(files.map((file) => [file.path, file]));
   return entry.exports.flatMap(({ name, local, from }) => {
-    const path = from === undefined ? entry.path : `src/${from.replace(/^\.\//, '').replace(/\.js$/, '.ts')}`;
+    const path = from === undefined ? entry.path : posix.join(posix.dirname(entry.path), from.replace(/\.js$/, '.ts'));
     const file = byPath.get(path);
     if (file === undefined) return [`${name} comes from ${path}, which is not there`];
     const found = declarations(file).filter((one) => one.name === local);

@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { connect } from '../../../src/client.js';
-import { table } from '../../../src/index.js';
+import { connect } from '../../../src/entries/client.js';
+import { table } from '../../../src/entries/index.js';
 import { deskTables, query, servedDesk, ticket, watch, type Link } from '../../support/synced-desk.js';
 
 const red = query('tickets', { where: { team: 'red' }, select: ['id', 'votes'] });

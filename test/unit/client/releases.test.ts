@@ -1,9 +1,9 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { commandOn } from '../../../src/fsm.js';
-import { table, type Tables } from '../../../src/index.js';
-import { queryOn } from '../../../src/query.js';
+import { commandOn } from '../../../src/entries/fsm.js';
+import { table, type Tables } from '../../../src/entries/index.js';
+import { queryOn } from '../../../src/entries/query.js';
 import { deploy, openTab, withoutDefinitions } from '../../support/deployments.js';
 import { watch } from '../../support/synced-desk.js';
 

@@ -2,12 +2,12 @@ import * as t from 'io-ts';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 
-import { connect, type Client } from '../../../src/client.js';
-import { groupBy, sum } from '../../../src/folds.js';
-import { commandOn } from '../../../src/fsm.js';
-import { createStore, table, type Tables, type View } from '../../../src/index.js';
-import { queryOn, type Query } from '../../../src/query.js';
-import { serve, sessionTables } from '../../../src/server.js';
+import { connect, type Client } from '../../../src/entries/client.js';
+import { groupBy, sum } from '../../../src/entries/folds.js';
+import { commandOn } from '../../../src/entries/fsm.js';
+import { createStore, table, type Tables, type View } from '../../../src/entries/index.js';
+import { queryOn, type Query } from '../../../src/entries/query.js';
+import { serve, sessionTables } from '../../../src/entries/server.js';
 import { watch } from '../../support/synced-desk.js';
 
 /** A client that may see all rows of its tables. */

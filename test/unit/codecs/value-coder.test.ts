@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { avro } from '../../../src/avro.js';
-import { json, valueCoder, type Schema } from '../../../src/index.js';
+import { avro } from '../../../src/entries/avro.js';
+import { json, valueCoder, type Schema } from '../../../src/entries/index.js';
 import { errorOf } from '../../support/thrown-errors.js';
 
 describe.each([json, avro])('valueCoder with $name', (bytes) => {

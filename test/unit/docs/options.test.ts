@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, table } from '../../../src/index.js';
+import { createStore, table } from '../../../src/entries/index.js';
 import { root } from '../../support/repository.js';
 
 it('docs/options.md lists every option of a store', () => {

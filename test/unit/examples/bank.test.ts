@@ -4,7 +4,7 @@ import { account, Rejection } from '../../../examples/bank/account.js';
 import { createBank, runCommand, transfer } from '../../../examples/bank/bank.js';
 import { runDemo } from '../../../examples/bank/main.js';
 import { runYears } from '../../../examples/bank/years.js';
-import { specificationOf } from '../../../src/testing.js';
+import { specificationOf } from '../../../src/entries/testing.js';
 
 describe('an account', () => {
   const given = specificationOf(account);

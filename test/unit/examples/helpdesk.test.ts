@@ -15,8 +15,8 @@ import {
 import { runDemo } from '../../../examples/helpdesk/main.js';
 import { tables } from '../../../examples/helpdesk/tables.js';
 import { firstTickets } from '../../../examples/helpdesk/upgrades.js';
-import { openStore } from '../../../src/index.js';
-import { fileLog } from '../../../src/log-file.js';
+import { openStore } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
 
 let dir: string;
 let opened: Helpdesk | undefined;

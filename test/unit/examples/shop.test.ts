@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { runDemo } from '../../../examples/shop/main.js';
 import { order } from '../../../examples/shop/order.js';
-import { specificationOf } from '../../../src/testing.js';
+import { specificationOf } from '../../../src/entries/testing.js';
 
 describe('an order', () => {
   it('accepts or rejects each command depending on its state', () => {

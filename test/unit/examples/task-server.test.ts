@@ -19,7 +19,7 @@ import {
   stepsOf,
   type TaskStore,
 } from '../../../examples/task-server.js';
-import { MemoirError } from '../../../src/index.js';
+import { MemoirError } from '../../../src/entries/index.js';
 
 const parcel: Definition = {
   name: 'parcel',

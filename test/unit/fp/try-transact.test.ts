@@ -2,8 +2,8 @@ import { either as E } from 'fp-ts';
 import * as t from 'io-ts';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 
-import { tryTransact, type Transacted } from '../../../src/fp.js';
-import { createStore, MemoirError, table } from '../../../src/index.js';
+import { tryTransact, type Transacted } from '../../../src/entries/fp.js';
+import { createStore, MemoirError, table } from '../../../src/entries/index.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' });
 const tables = { items };

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { bisect, createFsm } from '../../../src/fsm.js';
+import { bisect, createFsm } from '../../../src/entries/fsm.js';
 import { bytesOf, command, machine, put, tables, type RowMachine } from '../../support/row-machine.js';
 
 /** Two machines with an entry at every third index. `wrong` is the number that the second one puts. */

@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it, vi } from 'vitest';
 
 import { ByteWriter } from '../../../src/codecs/bytes/byte-writer.js';
-import { commandOn, createFsm } from '../../../src/fsm.js';
-import { table, type ReadableStore } from '../../../src/index.js';
+import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { table, type ReadableStore } from '../../../src/entries/index.js';
 import { payingMachine, propose, restoredFrom, snapshotOf, tables } from '../../support/paying-machine.js';
 import { errorOf } from '../../support/thrown-errors.js';
 

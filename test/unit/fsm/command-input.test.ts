@@ -1,9 +1,9 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { json, MemoirError, table } from '../../../src/index.js';
-import { avro } from '../../../src/avro.js';
-import { commandOn, createFsm } from '../../../src/fsm.js';
+import { json, MemoirError, table } from '../../../src/entries/index.js';
+import { avro } from '../../../src/entries/avro.js';
+import { commandOn, createFsm } from '../../../src/entries/fsm.js';
 import { bytesOf, command, tables } from '../../support/row-machine.js';
 import { withCode } from '../../support/thrown-errors.js';
 

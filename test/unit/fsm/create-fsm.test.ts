@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createFsm } from '../../../src/fsm.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { command, Id, tables } from '../../support/task-machine.js';
 import { withCode } from '../../support/thrown-errors.js';
 

@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createFsm, type Entry } from '../../../src/fsm.js';
-import { MemoirError } from '../../../src/index.js';
+import { createFsm, type Entry } from '../../../src/entries/fsm.js';
+import { MemoirError } from '../../../src/entries/index.js';
 import { command, machine, put, tables } from '../../support/row-machine.js';
 import { withCode } from '../../support/thrown-errors.js';
 

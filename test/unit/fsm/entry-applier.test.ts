@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { commandOn, createFsm } from '../../../src/fsm.js';
+import { commandOn, createFsm } from '../../../src/entries/fsm.js';
 import { machine } from '../../support/row-machine.js';
 import { command, entryOf, Id, tables, taskMachine } from '../../support/task-machine.js';
 import { withCode } from '../../support/thrown-errors.js';

@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { table } from '../../../src/index.js';
-import { commandOn, createFsm, Rejection } from '../../../src/fsm.js';
+import { table } from '../../../src/entries/index.js';
+import { commandOn, createFsm, Rejection } from '../../../src/entries/fsm.js';
 import { errorOf } from '../../support/thrown-errors.js';
 
 const Lock = t.strict({ name: t.string, until: t.number });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { createStore } from '../../../src/index.js';
+import { createStore } from '../../../src/entries/index.js';
 import { tables, taskMachine } from '../../support/task-machine.js';
 
 it('the store of a state machine has all methods of a store except those that write', () => {

@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createFsm, Rejection } from '../../../src/fsm.js';
-import { MemoirError } from '../../../src/index.js';
+import { createFsm, Rejection } from '../../../src/entries/fsm.js';
+import { MemoirError } from '../../../src/entries/index.js';
 import { command, tables } from '../../support/row-machine.js';
 
 /** A machine whose command `fail` writes a row and then throws a value. */

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, projection, readSnapshot, table } from '../../../src/index.js';
+import { createStore, projection, readSnapshot, table } from '../../../src/entries/index.js';
 import { bytesOf, machine, put, tables, type RowMachine } from '../../support/row-machine.js';
 import { withCode } from '../../support/thrown-errors.js';
 

@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { commandOn, createFsm } from '../../../src/fsm.js';
-import { event, table, type Quota } from '../../../src/index.js';
+import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { event, table, type Quota } from '../../../src/entries/index.js';
 import {
   applyOn,
   commands,

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { createStore, openStore, table } from '../../../src/index.js';
+import { createStore, openStore, table } from '../../../src/entries/index.js';
 import { Consumers } from '../../../src/features/consumers/consumers.js';
 import { Cancellation } from '../../../src/platform/abort.js';
 import { Pins } from '../../../src/projections/history/pins.js';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { openStore, readLog, storedDefinitions, table } from '../../../src/index.js';
-import { fileLog } from '../../../src/log-file.js';
+import { openStore, readLog, storedDefinitions, table } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
 import { SimulatedDisk } from '../../support/simulated-disk.js';
 import { SimulatedHost } from '../../support/simulated-host.js';
 

@@ -9,8 +9,8 @@ import {
   table,
   type DurableStore,
   type OpenOptions,
-} from '../../../src/index.js';
-import { avro } from '../../../src/avro.js';
+} from '../../../src/entries/index.js';
+import { avro } from '../../../src/entries/avro.js';
 import { MemoryMedium } from '../../support/memory-byte-log.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } });

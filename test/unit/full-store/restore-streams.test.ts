@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, MemoirError, readSnapshot, table, type StoreOptions } from '../../../src/index.js';
+import { createStore, MemoirError, readSnapshot, table, type StoreOptions } from '../../../src/entries/index.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' });
 const notes = table(t.strict({ id: t.string }), { primaryKey: 'id' });

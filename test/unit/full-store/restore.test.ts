@@ -12,7 +12,7 @@ import {
   type MemoirError,
   type Store,
   type Tables,
-} from '../../../src/index.js';
+} from '../../../src/entries/index.js';
 import { MemoryMedium } from '../../support/memory-byte-log.js';
 
 const Item = t.strict({ id: t.string, n: t.number });

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { createStore, MemoirError, openStore, projection, readSnapshot, table } from '../../../src/index.js';
+import { createStore, MemoirError, openStore, projection, readSnapshot, table } from '../../../src/entries/index.js';
 import type { BlockStore } from '../../../src/log/blocks/block-store.js';
 import { BatchEncoder } from '../../../src/log/format/batch-coder.js';
 import { sharedLog, type SharedLogOptions } from '../../../src/log/blocks/shared-log.js';

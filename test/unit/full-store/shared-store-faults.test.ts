@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { describe, expect, it } from 'vitest';
 
-import { MemoirError, openStore, table } from '../../../src/index.js';
+import { MemoirError, openStore, table } from '../../../src/entries/index.js';
 import type { BlockStore } from '../../../src/log/blocks/block-store.js';
 import { sharedLog } from '../../../src/log/blocks/shared-log.js';
 import { TestRandom } from '../../support/test-random.js';

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { MemoirError, openStore, table } from '../../../src/index.js';
+import { MemoirError, openStore, table } from '../../../src/entries/index.js';
 import type { BlockStore } from '../../../src/log/blocks/block-store.js';
 import { sharedLog, type SharedLogOptions } from '../../../src/log/blocks/shared-log.js';
 import { BlockMedium } from '../../support/memory-block-store.js';

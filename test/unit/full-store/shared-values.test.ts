@@ -2,10 +2,10 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { count, groupBy, sum } from '../../../src/folds.js';
-import { bytes, createStore, date, effects, event, openReplica, openStore, table } from '../../../src/index.js';
-import { readSnapshot, valueProjection, type MemoirError } from '../../../src/index.js';
-import { sharedLog } from '../../../src/log-shared.js';
+import { count, groupBy, sum } from '../../../src/entries/folds.js';
+import { bytes, createStore, date, effects, event, openReplica, openStore, table } from '../../../src/entries/index.js';
+import { readSnapshot, valueProjection, type MemoirError } from '../../../src/entries/index.js';
+import { sharedLog } from '../../../src/entries/log-shared.js';
 import { BlockMedium } from '../../support/memory-block-store.js';
 import { errorOf } from '../../support/thrown-errors.js';
 

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { commandOn, createFsm } from '../../../src/fsm.js';
-import { createStore, openStore, projection, table } from '../../../src/index.js';
-import { fileLog } from '../../../src/log-file.js';
+import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { createStore, openStore, projection, table } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
 
 const customers = table(t.strict({ id: t.string }), { primaryKey: 'id', limits: { rows: 3 } });
 const Ticket = t.strict({ id: t.string, customer: t.string });

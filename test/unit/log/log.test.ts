@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-import { createStore, MemoirError, table, type Keep } from '../../../src/index.js';
+import { createStore, MemoirError, table, type Keep } from '../../../src/entries/index.js';
 import type { AnyBatch } from '../../../src/log/batch.js';
 import type { Log } from '../../../src/log/log.js';
 import { MemoryLog } from '../../../src/log/memory/memory-log.js';

@@ -1,9 +1,9 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, effects, table, type StoreOptions } from '../../../src/index.js';
-import { commandOn, createFsm } from '../../../src/fsm.js';
-import { metrics, type MeasuredStore } from '../../../src/metrics.js';
+import { createStore, effects, table, type StoreOptions } from '../../../src/entries/index.js';
+import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { metrics, type MeasuredStore } from '../../../src/entries/metrics.js';
 import { parsePrometheus } from '../../support/prometheus-parser.js';
 
 const tasks = table(t.strict({ id: t.Int, queue: t.string }), {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { MemoirError, messageOf } from '../../../src/index.js';
+import { MemoirError, messageOf } from '../../../src/entries/index.js';
 
 const errors = (...messages: string[]) => messages.map((message) => new Error(message));
 

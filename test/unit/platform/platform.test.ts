@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-import { createStore, table } from '../../../src/index.js';
+import { createStore, table } from '../../../src/entries/index.js';
 import { platform } from '../../../src/platform/platform.js';
 
 it('logs errors of background work to the console if there is no onError option', () => {

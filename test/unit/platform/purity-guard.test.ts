@@ -2,9 +2,9 @@ import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-import { createStore, decider, projection, purely, table } from '../../../src/index.js';
-import { commandOn, createFsm } from '../../../src/fsm.js';
-import { specificationOf } from '../../../src/testing.js';
+import { createStore, decider, projection, purely, table } from '../../../src/entries/index.js';
+import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { specificationOf } from '../../../src/entries/testing.js';
 
 const impureError = (used: string) =>
   expect.objectContaining({ code: 'ImpureFold', message: expect.stringContaining(used) as string });

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
-import { Rejection } from '../../../src/fsm.js';
+import { Rejection } from '../../../src/entries/fsm.js';
 import { appliedSequence } from '../../../src/fsm/session-tables.js';
 import { add, bankCommands, command, open, queue, results, servedBank } from '../../support/served-bank.js';
 

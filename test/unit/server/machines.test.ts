@@ -4,10 +4,10 @@ import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
-import { avro } from '../../../src/avro.js';
-import { commandOn, createFsm } from '../../../src/fsm.js';
+import { avro } from '../../../src/entries/avro.js';
+import { commandOn, createFsm } from '../../../src/entries/fsm.js';
 import { clock } from '../../../src/fsm/clock.js';
-import { serve } from '../../../src/server.js';
+import { serve } from '../../../src/entries/server.js';
 import { createBank, proposeEntries } from '../../golden/entries.js';
 import {
   add,

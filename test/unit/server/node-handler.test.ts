@@ -4,8 +4,8 @@ import { get, type IncomingMessage, type ServerResponse } from 'node:http';
 import express from 'express';
 import { describe, expect, it } from 'vitest';
 
-import { nodeHandler } from '../../../src/server-node.js';
-import type { RequestHead } from '../../../src/server.js';
+import { nodeHandler } from '../../../src/entries/server-node.js';
+import type { RequestHead } from '../../../src/entries/server.js';
 import { listen } from '../../support/listen.js';
 import { jsonOf, postRequest, servedBank, servedStream } from '../../support/served-bank.js';
 

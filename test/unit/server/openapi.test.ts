@@ -4,7 +4,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
-import { bytes, date } from '../../../src/index.js';
+import { bytes, date } from '../../../src/entries/index.js';
 import { bankCommands, command, jsonOf, servedBank } from '../../support/served-bank.js';
 
 const Tree: t.Mixed = t.recursion('Tree', () => t.strict({ size: t.Int, children: t.array(Tree) }));

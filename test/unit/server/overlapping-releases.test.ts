@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 
-import { commandOn } from '../../../src/fsm.js';
-import { decideOn, decider, projection } from '../../../src/index.js';
-import { sharedLog } from '../../../src/log-shared.js';
-import { serve, sessionTables } from '../../../src/server.js';
+import { commandOn } from '../../../src/entries/fsm.js';
+import { decideOn, decider, projection } from '../../../src/entries/index.js';
+import { sharedLog } from '../../../src/entries/log-shared.js';
+import { serve, sessionTables } from '../../../src/entries/server.js';
 import { BlockMedium } from '../../support/memory-block-store.js';
 import { emit, openRelease, put, rowsWith, type Release } from '../../support/releases.js';
 import { poster, queue } from '../../support/served-bank.js';

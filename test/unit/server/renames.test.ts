@@ -1,9 +1,9 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, table } from '../../../src/index.js';
+import { createStore, table } from '../../../src/entries/index.js';
 import { describeTable } from '../../../src/protocol/definitions.js';
-import { queryOn, type Query } from '../../../src/query.js';
+import { queryOn, type Query } from '../../../src/entries/query.js';
 import { deploy, openTab } from '../../support/deployments.js';
 import { watch } from '../../support/synced-desk.js';
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-import { createStore } from '../../../src/index.js';
-import { serve } from '../../../src/server.js';
+import { createStore } from '../../../src/entries/index.js';
+import { serve } from '../../../src/entries/server.js';
 import { host } from '../../../src/server/host.js';
 import {
   add,

@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { avro } from '../../../src/avro.js';
-import { commandOn, Rejection } from '../../../src/fsm.js';
-import { json, openStore, table, undoStacks } from '../../../src/index.js';
-import { fileLog } from '../../../src/log-file.js';
+import { avro } from '../../../src/entries/avro.js';
+import { commandOn, Rejection } from '../../../src/entries/fsm.js';
+import { json, openStore, table, undoStacks } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
 import { sharedLog } from '../../../src/log/blocks/shared-log.js';
-import { nodeHandler } from '../../../src/server-node.js';
-import { serve, sessionTables } from '../../../src/server.js';
+import { nodeHandler } from '../../../src/entries/server-node.js';
+import { serve, sessionTables } from '../../../src/entries/server.js';
 import { listen } from '../../support/listen.js';
 import { BlockMedium } from '../../support/memory-block-store.js';
 import {

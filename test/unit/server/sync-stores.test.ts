@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { commandOn, createFsm } from '../../../src/fsm.js';
-import { bytes, createStore, date, openStore, table } from '../../../src/index.js';
-import { fileLog } from '../../../src/log-file.js';
-import { serve, sessionTables } from '../../../src/server.js';
+import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { bytes, createStore, date, openStore, table } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
+import { serve, sessionTables } from '../../../src/entries/server.js';
 import { authenticate } from '../../support/served-bank.js';
 import { callerOf } from '../../support/served-desk.js';
 

@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 import * as z from 'zod';
 
-import * as core from '../../../src/core.js';
-import * as full from '../../../src/index.js';
+import * as core from '../../../src/entries/core.js';
+import * as full from '../../../src/entries/index.js';
 
 const { createStore, table } = core;
 const queues = table(t.strict({ name: t.string }), { primaryKey: 'name' });

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import type { Entry } from '../../../src/fsm.js';
-import { fsmContract, type Check } from '../../../src/testing.js';
+import type { Entry } from '../../../src/entries/fsm.js';
+import { fsmContract, type Check } from '../../../src/entries/testing.js';
 import { bundleScript } from '../../support/bundle-script.js';
 import { create, createWithPid } from '../../support/contract-machine.js';
 import { payingMachine } from '../../support/paying-machine.js';

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, table, type MemoirError } from '../../../src/index.js';
+import { createStore, table, type MemoirError } from '../../../src/entries/index.js';
 import { seededRandom } from '../../../src/txn/seeded-random.js';
 
 const notes = table(t.strict({ id: t.Int, rank: t.Int }), { primaryKey: 'id', indexes: { byRank: ['rank'] } });

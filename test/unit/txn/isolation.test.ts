@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { createStore, MemoirError, table, type StoreOptions, type ViewOf } from '../../../src/index.js';
+import { createStore, MemoirError, table, type StoreOptions, type ViewOf } from '../../../src/entries/index.js';
 import { TestRandom } from '../../support/test-random.js';
 
 // One test for each known isolation anomaly, then random writes compared with a model, with views held open.

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { declaredConstraints, definitionOf } from '../../../src/codecs/definitions/table.js';
-import { MemoirError, table } from '../../../src/index.js';
+import { MemoirError, table } from '../../../src/entries/index.js';
 import { MemoryLog } from '../../../src/log/memory/memory-log.js';
 import { Engine } from '../../../src/projections/tables/engine.js';
 import { createStoreParts } from '../../../src/store/store-parts.js';

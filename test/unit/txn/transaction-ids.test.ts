@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { avro } from '../../../src/avro.js';
+import { avro } from '../../../src/entries/avro.js';
 import {
   createStore,
   openReplica,
@@ -14,8 +14,8 @@ import {
   table,
   type Batch,
   type OpenOptions,
-} from '../../../src/index.js';
-import { fileLog, type FileLogOptions } from '../../../src/log-file.js';
+} from '../../../src/entries/index.js';
+import { fileLog, type FileLogOptions } from '../../../src/entries/log-file.js';
 import { goldenTables } from '../../golden/history.js';
 import { root } from '../../support/repository.js';
 

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, table, type StoreOptions, type Transaction } from '../../../src/index.js';
+import { createStore, table, type StoreOptions, type Transaction } from '../../../src/entries/index.js';
 import { errorOf } from '../../support/thrown-errors.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } });

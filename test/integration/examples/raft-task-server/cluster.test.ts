@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { linearizable } from '../../../../src/testing.js';
+import { linearizable } from '../../../../src/entries/testing.js';
 import { ConcurrentClients, trafficLight } from '../../../support/raft-clients.js';
 import { buildRaftd, Cluster, NAMES, type Name, type Response } from '../../../../examples/raft-task-server/cluster.js';
 

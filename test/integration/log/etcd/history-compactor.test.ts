@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 
-import { openStore } from '../../../../src/index.js';
-import { etcdLog } from '../../../../src/log-etcd.js';
+import { openStore } from '../../../../src/entries/index.js';
+import { etcdLog } from '../../../../src/entries/log-etcd.js';
 import { EtcdBlockStore, type EtcdOptions } from '../../../../src/log/etcd/etcd-block-store.js';
 import { askEtcd } from '../../../support/ask-etcd.js';
 import { bytesOf, fill } from '../../../support/block-store-contract.js';

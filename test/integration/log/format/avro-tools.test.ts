@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { avro } from '../../../../src/avro.js';
-import { bytes, date, json, openStore, table } from '../../../../src/index.js';
-import { fileLog } from '../../../../src/log-file.js';
+import { avro } from '../../../../src/entries/avro.js';
+import { bytes, date, json, openStore, table } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 
 const Task = t.intersection([
   t.strict({ id: t.string, rank: t.Int, tags: t.array(t.string), state: t.keyof({ open: null, 'half-done': null }) }),

@@ -1,7 +1,7 @@
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { postgresLog } from '../../../../src/log-postgres.js';
+import { postgresLog } from '../../../../src/entries/log-postgres.js';
 import { PostgresBlockStore } from '../../../../src/log/postgres/postgres-block-store.js';
 import { blockStoreContract, blocksOf, bytesOf, fill, filled } from '../../../support/block-store-contract.js';
 import { testByteLog } from '../../../support/byte-log-contract.js';

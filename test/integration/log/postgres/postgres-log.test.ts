@@ -8,8 +8,8 @@ import * as t from 'io-ts';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { openStore, table } from '../../../../src/index.js';
-import { postgresLog, type PostgresLogOptions } from '../../../../src/log-postgres.js';
+import { openStore, table } from '../../../../src/entries/index.js';
+import { postgresLog, type PostgresLogOptions } from '../../../../src/entries/log-postgres.js';
 import { freePorts } from '../../../support/database-cluster.js';
 import { LossyProxy } from '../../../support/lossy-proxy.js';
 import { PgBouncer, PostgresServer, sql } from '../../../support/postgres-server.js';

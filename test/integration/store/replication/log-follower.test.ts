@@ -2,8 +2,8 @@ import { join } from 'node:path';
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { openStore } from '../../../../src/index.js';
-import { fileLog } from '../../../../src/log-file.js';
+import { openStore } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 import { crashTables, ExpectedStates } from '../../../support/crash-workload.js';
 import { TestProcesses } from '../../../support/test-processes.js';
 

@@ -14,8 +14,8 @@ import {
   table,
   type AsyncTransaction,
   type DurableStore,
-} from '../../../../src/index.js';
-import { linearizable, type Operation } from '../../../../src/testing.js';
+} from '../../../../src/entries/index.js';
+import { linearizable, type Operation } from '../../../../src/entries/testing.js';
 import { ReadCheck } from '../../../../src/features/async-transactions/read-check.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { runs } from '../../../support/runs.js';

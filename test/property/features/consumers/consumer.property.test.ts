@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, MemoirError, table, type Change, type Policy } from '../../../../src/index.js';
+import { createStore, MemoirError, table, type Change, type Policy } from '../../../../src/entries/index.js';
 
 const items = table(t.strict({ id: t.string, n: t.Int }), { primaryKey: 'id' });
 const tables = { items };

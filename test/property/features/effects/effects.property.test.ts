@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, MemoirError, readSnapshot, type VerifiedSnapshot } from '../../../../src/index.js';
+import { createStore, MemoirError, readSnapshot, type VerifiedSnapshot } from '../../../../src/entries/index.js';
 import { events, mailsTo, settle, tables } from '../../../support/mail-effects.js';
 import { runs } from '../../../support/runs.js';
 

@@ -10,9 +10,9 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { avro } from '../../../../src/avro.js';
-import { json, openReplica, openStore, projection, table } from '../../../../src/index.js';
-import { fileLog } from '../../../../src/log-file.js';
+import { avro } from '../../../../src/entries/avro.js';
+import { json, openReplica, openStore, projection, table } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 import type { AnyBatch } from '../../../../src/log/batch.js';
 import { runs } from '../../../support/runs.js';
 

@@ -10,9 +10,9 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { count, groupBy, topN } from '../../../../src/folds.js';
-import { createStore, MemoirError, openStore, projection, table } from '../../../../src/index.js';
-import { fileLog } from '../../../../src/log-file.js';
+import { count, groupBy, topN } from '../../../../src/entries/folds.js';
+import { createStore, MemoirError, openStore, projection, table } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 import { fastDisk } from '../../../support/fast-disk.js';
 import { runs } from '../../../support/runs.js';
 

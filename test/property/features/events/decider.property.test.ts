@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, decideOn, decider, MemoirError, table, type FactOf } from '../../../../src/index.js';
+import { createStore, decideOn, decider, MemoirError, table, type FactOf } from '../../../../src/entries/index.js';
 import { runs } from '../../../support/runs.js';
 
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };

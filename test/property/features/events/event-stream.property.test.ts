@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { MemoirError, openStore, table, type DurableStore, type StreamRange } from '../../../../src/index.js';
+import { MemoirError, openStore, table, type DurableStore, type StreamRange } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { runs } from '../../../support/runs.js';
 

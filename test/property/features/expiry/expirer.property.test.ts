@@ -10,7 +10,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, MemoirError, openReplica, table } from '../../../../src/index.js';
+import { createStore, MemoirError, openReplica, table } from '../../../../src/entries/index.js';
 
 const Lock = t.strict({ name: t.string, until: t.union([t.number, t.null]) });
 const Holder = t.strict({ id: t.string, lock: t.string });

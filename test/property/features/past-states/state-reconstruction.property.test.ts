@@ -17,7 +17,7 @@ import {
   type Store,
   type Transaction,
   type View,
-} from '../../../../src/index.js';
+} from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { runs } from '../../../support/runs.js';
 

@@ -11,7 +11,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, table, type ViewOf } from '../../../../src/index.js';
+import { createStore, table, type ViewOf } from '../../../../src/entries/index.js';
 import { runs } from '../../../support/runs.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } });

@@ -9,7 +9,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, MemoirError, openReplica, table, type OnDelete } from '../../../../src/index.js';
+import { createStore, MemoirError, openReplica, table, type OnDelete } from '../../../../src/entries/index.js';
 import { sizeOf } from '../../../../src/codecs/values/plain-data.js';
 import { runs } from '../../../support/runs.js';
 

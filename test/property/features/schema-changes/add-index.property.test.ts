@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
-import { createStore, MemoirError, table } from '../../../../src/index.js';
+import { createStore, MemoirError, table } from '../../../../src/entries/index.js';
 import { runs } from '../../../support/runs.js';
 import { SHORT_SLICES, pauseBetweenSlices, runNextSlices } from '../../../support/time-slices.js';
 

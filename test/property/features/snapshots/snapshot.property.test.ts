@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { bytes, createStore, date, readSnapshot, table, type Store } from '../../../../src/index.js';
+import { bytes, createStore, date, readSnapshot, table, type Store } from '../../../../src/entries/index.js';
 import { runs } from '../../../support/runs.js';
 
 const Item = t.intersection([

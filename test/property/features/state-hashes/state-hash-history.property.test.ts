@@ -11,9 +11,9 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { avro } from '../../../../src/avro.js';
-import { openStore, readSnapshot, table, type DurableStore } from '../../../../src/index.js';
-import { fileLog } from '../../../../src/log-file.js';
+import { avro } from '../../../../src/entries/avro.js';
+import { openStore, readSnapshot, table, type DurableStore } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 import { fastDisk } from '../../../support/fast-disk.js';
 import { runs } from '../../../support/runs.js';
 

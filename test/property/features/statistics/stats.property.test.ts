@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, table } from '../../../../src/index.js';
+import { createStore, table } from '../../../../src/entries/index.js';
 import { runs } from '../../../support/runs.js';
 
 const Item = t.strict({ id: t.Int, rank: t.number, tags: t.array(t.string) });

@@ -12,7 +12,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, MemoirError, projection, table, type Store } from '../../../../src/index.js';
+import { createStore, MemoirError, projection, table, type Store } from '../../../../src/entries/index.js';
 import { runs } from '../../../support/runs.js';
 
 const people = table(t.strict({ id: t.string, seat: t.number }), {

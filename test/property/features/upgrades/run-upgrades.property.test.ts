@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { openStore, table, upgrade } from '../../../../src/index.js';
+import { openStore, table, upgrade } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 
 const OldPerson = t.strict({ id: t.Int, name: t.string, tags: t.array(t.string) });

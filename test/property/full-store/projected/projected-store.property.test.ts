@@ -9,7 +9,7 @@ import { expect, it } from 'vitest';
 
 import { toHex } from '../../../../src/codecs/bytes/hex.js';
 import { tableLabel, StateHash } from '../../../../src/codecs/values/state-hash.js';
-import { createStore, readSnapshot, type MemoirError, type VerifiedSnapshot } from '../../../../src/index.js';
+import { createStore, readSnapshot, type MemoirError, type VerifiedSnapshot } from '../../../../src/entries/index.js';
 import {
   tallies,
   talliesOf,

@@ -7,8 +7,8 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { openReplica, projection, table } from '../../../../src/index.js';
-import { commandOn, createFsm, Rejection } from '../../../../src/fsm.js';
+import { openReplica, projection, table } from '../../../../src/entries/index.js';
+import { commandOn, createFsm, Rejection } from '../../../../src/entries/fsm.js';
 import { runs } from '../../../support/runs.js';
 
 const Account = t.strict({ id: t.string, cents: t.number });

@@ -6,8 +6,8 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, table } from '../../../../src/index.js';
-import { average, groupBy, sum } from '../../../../src/folds.js';
+import { createStore, table } from '../../../../src/entries/index.js';
+import { average, groupBy, sum } from '../../../../src/entries/folds.js';
 import { runs } from '../../../support/runs.js';
 
 const rows = table(t.strict({ id: t.number, of: t.string, n: t.number }), { primaryKey: 'id' });

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, table, type View } from '../../../../src/index.js';
+import { createStore, table, type View } from '../../../../src/entries/index.js';
 import { runs } from '../../../support/runs.js';
 
 const Item = t.strict({ id: t.string, rank: t.number, name: t.string, tags: t.array(t.string) });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import type { FileLogOptions } from '../../../../src/log-file.js';
+import type { FileLogOptions } from '../../../../src/entries/log-file.js';
 import { FileLogSimulation, type Action } from '../../../support/file-log-simulation.js';
 import { randomSeed } from '../../../support/random-seed.js';
 import { SimulatedDisk } from '../../../support/simulated-disk.js';

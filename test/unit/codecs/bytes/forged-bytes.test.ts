@@ -3,7 +3,7 @@ import { getHeapStatistics } from 'node:v8';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { avro } from '../../../../src/avro.js';
+import { avro } from '../../../../src/entries/avro.js';
 import type { ByteCodec } from '../../../../src/codecs/schema/byte-codec.js';
 import { ByteReader } from '../../../../src/codecs/bytes/byte-reader.js';
 import { ByteWriter } from '../../../../src/codecs/bytes/byte-writer.js';
@@ -11,7 +11,16 @@ import { containerHead, readBlocks, readHead, writeBlock } from '../../../../src
 import { crc32c } from '../../../../src/codecs/bytes/crc32c.js';
 import { shapeOf } from '../../../../src/codecs/shapes/shape-from-codec.js';
 import { decodeCommand, encodeCommand } from '../../../../src/fsm/command-encoding.js';
-import { bytes, createStore, date, json, MemoirError, readSnapshot, table, valueCoder } from '../../../../src/index.js';
+import {
+  bytes,
+  createStore,
+  date,
+  json,
+  MemoirError,
+  readSnapshot,
+  table,
+  valueCoder,
+} from '../../../../src/entries/index.js';
 import { readFrame, writeFrame } from '../../../../src/log/format/frame.js';
 import { SimulatedDisk } from '../../../support/simulated-disk.js';
 import { SimulatedHost } from '../../../support/simulated-host.js';

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, date, projection, table } from '../../../../src/index.js';
+import { createStore, date, projection, table } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 
 const Row = t.intersection([

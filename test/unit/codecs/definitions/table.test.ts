@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { bytes, createStore, date, table, type Table } from '../../../../src/index.js';
+import { bytes, createStore, date, table, type Table } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 
 /** Words of the advice that each message ends with. */

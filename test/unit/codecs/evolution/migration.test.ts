@@ -11,7 +11,7 @@ import {
   table,
   type Migrate,
   type Tables,
-} from '../../../../src/index.js';
+} from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 
 const Old = t.strict({ id: t.string, name: t.string, size: t.Int });

@@ -5,8 +5,8 @@ import * as z from 'zod';
 import { definitionOf } from '../../../../src/codecs/definitions/table.js';
 import { currentSchema } from '../../../../src/codecs/evolution/current-schema.js';
 import { addRelease, inferHistory } from '../../../../src/codecs/history/add-release.js';
-import { commandOn, createFsm } from '../../../../src/fsm.js';
-import { event } from '../../../../src/index.js';
+import { commandOn, createFsm } from '../../../../src/entries/fsm.js';
+import { event } from '../../../../src/entries/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
 import type { Row } from '../../../model/harness/store-types.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { event } from '../../../../src/index.js';
+import { event } from '../../../../src/entries/index.js';
 import { dataIn, emit, openRelease, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
 import type { Row } from '../../../model/harness/store-types.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { projection } from '../../../../src/index.js';
+import { projection } from '../../../../src/entries/index.js';
 import { put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
 
 const users = (fields: z.ZodRawShape, renames: Record<string, string> = {}) => {

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
-import { createStore, decideOn, decider, readSnapshot, type FactOf } from '../../../../src/index.js';
-import { sharedLog } from '../../../../src/log-shared.js';
+import { createStore, decideOn, decider, readSnapshot, type FactOf } from '../../../../src/entries/index.js';
+import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { BlockMedium } from '../../../support/memory-block-store.js';
 import {
   dataIn,

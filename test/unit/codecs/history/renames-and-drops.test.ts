@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { event, projection, upgrade } from '../../../../src/index.js';
+import { event, projection, upgrade } from '../../../../src/entries/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
 import type { Row, Store, Tx } from '../../../model/harness/store-types.js';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { createStore } from '../../../../src/index.js';
+import { createStore } from '../../../../src/entries/index.js';
 import type { Row, Store } from '../../../model/harness/store-types.js';
 import { put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
 

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, table } from '../../../../src/index.js';
+import { createStore, table } from '../../../../src/entries/index.js';
 
 describe('an enum or a literal with an unpaired surrogate', () => {
   it.each([t.keyof({ '\ud800': null, valid: null }), t.literal('\ud800')])('rejects that string: %s', (codec) => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import { avro } from '../../../../src/avro.js';
+import { avro } from '../../../../src/entries/avro.js';
 import { definitionOf } from '../../../../src/codecs/definitions/table.js';
 import { shapeIncompatibilities } from '../../../../src/codecs/evolution/schema-resolution.js';
-import { createStore, json, openStore, readSnapshot, valueCoder } from '../../../../src/index.js';
+import { createStore, json, openStore, readSnapshot, valueCoder } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { itemOf, itemsOf, LIBRARIES, schemas, type Library } from '../../../support/schema-libraries.js';
 import { errorOf } from '../../../support/thrown-errors.js';

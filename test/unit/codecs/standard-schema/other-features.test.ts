@@ -2,10 +2,18 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { count, groupBy, join, max, sum, topN, window } from '../../../../src/folds.js';
-import { commandOn, createFsm } from '../../../../src/fsm.js';
-import { createStore, effects, event, openReplica, openStore, readSnapshot, table } from '../../../../src/index.js';
-import { valueProjection } from '../../../../src/index.js';
+import { count, groupBy, join, max, sum, topN, window } from '../../../../src/entries/folds.js';
+import { commandOn, createFsm } from '../../../../src/entries/fsm.js';
+import {
+  createStore,
+  effects,
+  event,
+  openReplica,
+  openStore,
+  readSnapshot,
+  table,
+} from '../../../../src/entries/index.js';
+import { valueProjection } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { userSchemas } from '../../../support/schema-libraries.js';
 import { errorOf, rejectionOf } from '../../../support/thrown-errors.js';

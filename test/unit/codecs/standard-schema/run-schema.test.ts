@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { createStore, table, type StandardSchema } from '../../../../src/index.js';
+import { createStore, table, type StandardSchema } from '../../../../src/entries/index.js';
 import { userSchemas } from '../../../support/schema-libraries.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 

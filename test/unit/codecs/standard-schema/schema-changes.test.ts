@@ -4,8 +4,8 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { checkCompatibility, createStore, date, readSnapshot, table, upgrade } from '../../../../src/index.js';
-import type { Schema } from '../../../../src/index.js';
+import { checkCompatibility, createStore, date, readSnapshot, table, upgrade } from '../../../../src/entries/index.js';
+import type { Schema } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 
 /** Makes an object of `id` and the given fields. */

@@ -4,8 +4,8 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { avro } from '../../../../src/avro.js';
-import { createStore, json, readSnapshot, table, valueCoder } from '../../../../src/index.js';
+import { avro } from '../../../../src/entries/avro.js';
+import { createStore, json, readSnapshot, table, valueCoder } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 
 const titles = [{ en: 'tea' }, { en: 'tea', de: 'Tee' }, { de: 'Tee' }, {}];

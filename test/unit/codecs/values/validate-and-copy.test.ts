@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { bytes, createStore, date, MemoirError, table, type Transaction } from '../../../../src/index.js';
+import { bytes, createStore, date, MemoirError, table, type Transaction } from '../../../../src/entries/index.js';
 
 // Passes every kind of JavaScript value to the fields of a table, in both modes. An invalid one must throw a
 // MemoirError that says what to do, and change nothing.

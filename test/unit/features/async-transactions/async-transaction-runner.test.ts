@@ -1,8 +1,14 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, openStore, table, type AsyncTransactOptions, type StoreOptions } from '../../../../src/index.js';
-import { createFsm, commandOn } from '../../../../src/fsm.js';
+import {
+  createStore,
+  openStore,
+  table,
+  type AsyncTransactOptions,
+  type StoreOptions,
+} from '../../../../src/entries/index.js';
+import { createFsm, commandOn } from '../../../../src/entries/fsm.js';
 import { errors } from '../../../support/durable-items.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 

@@ -9,7 +9,7 @@ import {
   table,
   type FactOf,
   type StoreOptions,
-} from '../../../../src/index.js';
+} from '../../../../src/entries/index.js';
 
 const User = t.strict({ id: t.string, email: t.string, age: t.Int, tags: t.array(t.string) });
 const users = table(User, {

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, MemoirError, table, type AsyncTransaction } from '../../../../src/index.js';
+import { createStore, MemoirError, table, type AsyncTransaction } from '../../../../src/entries/index.js';
 
 const maybe = t.union([t.string, t.null]);
 const customers = table(t.strict({ id: t.string }), { primaryKey: 'id' });

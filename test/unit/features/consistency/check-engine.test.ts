@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { checkEngine } from '../../../../src/features/consistency/check-engine.js';
-import { createStore, table } from '../../../../src/index.js';
+import { createStore, table } from '../../../../src/entries/index.js';
 import type { Row } from '../../../../src/codecs/definitions/index-definition.js';
 import { ExpressionIndex } from '../../../../src/projections/indexes/expression-index.js';
 import { Engine } from '../../../../src/projections/tables/engine.js';

@@ -4,7 +4,14 @@ import { runInNewContext } from 'node:vm';
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { createStore, MemoirError, openStore, table, type Policy, type StoreOptions } from '../../../../src/index.js';
+import {
+  createStore,
+  MemoirError,
+  openStore,
+  table,
+  type Policy,
+  type StoreOptions,
+} from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 
 /** Batches written while a consumer hangs. */

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { openStore } from '../../../../src/index.js';
-import { fileLog } from '../../../../src/log-file.js';
+import { openStore } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 import { events, mailsTo, tables, type Handler } from '../../../support/mail-effects.js';
 
 const errors: unknown[] = [];

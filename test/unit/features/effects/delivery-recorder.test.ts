@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { MemoirError } from '../../../../src/index.js';
+import { MemoirError } from '../../../../src/entries/index.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { DeliveryRecorder } from '../../../../src/features/effects/delivery-recorder.js';
 

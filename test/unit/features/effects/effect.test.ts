@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, effects, table } from '../../../../src/index.js';
-import { createFsm, commandOn } from '../../../../src/fsm.js';
+import { createStore, effects, table } from '../../../../src/entries/index.js';
+import { createFsm, commandOn } from '../../../../src/entries/fsm.js';
 import { events, mailsTo, tables } from '../../../support/mail-effects.js';
 
 const on = { Opened: () => undefined };

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 
-import { effects, event, openStore, table } from '../../../../src/index.js';
-import { fileLog } from '../../../../src/log-file.js';
-import { sharedLog, type SharedLogPlan } from '../../../../src/log-shared.js';
+import { effects, event, openStore, table } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
+import { sharedLog, type SharedLogPlan } from '../../../../src/entries/log-shared.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { BlockMedium } from '../../../support/memory-block-store.js';
 

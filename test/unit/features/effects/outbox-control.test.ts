@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { avro } from '../../../../src/avro.js';
+import { avro } from '../../../../src/entries/avro.js';
 import {
   createStore,
   effects,
@@ -10,8 +10,8 @@ import {
   openStore,
   readSnapshot,
   type OpenOptions,
-} from '../../../../src/index.js';
-import { bytes, date } from '../../../../src/index.js';
+} from '../../../../src/entries/index.js';
+import { bytes, date } from '../../../../src/entries/index.js';
 import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/mail-effects.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 

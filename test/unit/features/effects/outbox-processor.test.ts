@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { createStore, type EffectOptions } from '../../../../src/index.js';
+import { createStore, type EffectOptions } from '../../../../src/entries/index.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/mail-effects.js';
 

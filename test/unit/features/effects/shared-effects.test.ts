@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 
-import { MemoirError, openStore } from '../../../../src/index.js';
+import { MemoirError, openStore } from '../../../../src/entries/index.js';
 import type { BlockStore } from '../../../../src/log/blocks/block-store.js';
 import { sharedLog, type SharedLogOptions } from '../../../../src/log/blocks/shared-log.js';
 import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/mail-effects.js';

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { EncodedLog } from '../../../../src/features/encoding/encoded-log.js';
-import { createStore, date, readSnapshot, table, type Store } from '../../../../src/index.js';
+import { createStore, date, readSnapshot, table, type Store } from '../../../../src/entries/index.js';
 import { BackgroundEncoder } from '../../../../src/features/encoding/background-encoder.js';
 import { idle } from '../../../support/background-work.js';
 

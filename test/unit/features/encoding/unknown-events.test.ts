@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { openStore, table } from '../../../../src/index.js';
-import { fileLog, type FileLogOptions } from '../../../../src/log-file.js';
+import { openStore, table } from '../../../../src/entries/index.js';
+import { fileLog, type FileLogOptions } from '../../../../src/entries/log-file.js';
 
 const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Done: t.strict({ by: t.string }) };

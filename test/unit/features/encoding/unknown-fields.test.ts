@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { avro } from '../../../../src/avro.js';
-import { openStore, readSnapshot, table } from '../../../../src/index.js';
-import { fileLog } from '../../../../src/log-file.js';
+import { avro } from '../../../../src/entries/avro.js';
+import { openStore, readSnapshot, table } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 
 const Level = t.keyof({ high: null, low: null });
 const Older = t.strict({ id: t.string, was: Level });

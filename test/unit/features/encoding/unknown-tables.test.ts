@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { createStore, openStore, readSnapshot, table } from '../../../../src/index.js';
-import { avro } from '../../../../src/avro.js';
-import { fileLog } from '../../../../src/log-file.js';
+import { createStore, openStore, readSnapshot, table } from '../../../../src/entries/index.js';
+import { avro } from '../../../../src/entries/avro.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 
 const tasks = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' });
 const notes = table(t.strict({ task: t.string, at: t.Int, text: t.string }), { primaryKey: ['task', 'at'] });

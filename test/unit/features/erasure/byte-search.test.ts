@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, json, table } from '../../../../src/index.js';
+import { createStore, json, table } from '../../../../src/entries/index.js';
 import { batchFormat } from '../../../../src/log/format/batch-schema.js';
 import { byteSearch, textOfKey } from '../../../../src/features/erasure/byte-search.js';
 import { Engine } from '../../../../src/projections/tables/engine.js';

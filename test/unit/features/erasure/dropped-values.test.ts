@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { event, table } from '../../../../src/index.js';
+import { event, table } from '../../../../src/entries/index.js';
 import type { Row, Store } from '../../../model/harness/store-types.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
 

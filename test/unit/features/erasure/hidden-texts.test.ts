@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { event, projection } from '../../../../src/index.js';
+import { event, projection } from '../../../../src/entries/index.js';
 import type { Row, Store } from '../../../model/harness/store-types.js';
 import { dataIn, emit, put, releaseFolder, rowsWith, text } from '../../../support/releases.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { createStore, effects, event, projection, readSnapshot, table } from '../../../../src/index.js';
+import { createStore, effects, event, projection, readSnapshot, table } from '../../../../src/entries/index.js';
 import { emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
 import type { Store } from '../../../model/harness/store-types.js';
 

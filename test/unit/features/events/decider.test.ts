@@ -9,8 +9,8 @@ import {
   table,
   type FactOf,
   type StoreOptions,
-} from '../../../../src/index.js';
-import { specificationOf } from '../../../../src/testing.js';
+} from '../../../../src/entries/index.js';
+import { specificationOf } from '../../../../src/entries/testing.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 

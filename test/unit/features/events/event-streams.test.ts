@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import type { MemoirError } from '../../../../src/index.js';
+import type { MemoirError } from '../../../../src/entries/index.js';
 import {
   checkCompatibility,
   createStore,
@@ -14,8 +14,8 @@ import {
   type Events,
   type Store,
   type StoreOptions,
-} from '../../../../src/index.js';
-import { avro } from '../../../../src/avro.js';
+} from '../../../../src/entries/index.js';
+import { avro } from '../../../../src/entries/avro.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 

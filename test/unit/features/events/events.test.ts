@@ -1,8 +1,16 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, date, event, json, readSnapshot, table, type StoreOptions } from '../../../../src/index.js';
-import { avro } from '../../../../src/avro.js';
+import {
+  createStore,
+  date,
+  event,
+  json,
+  readSnapshot,
+  table,
+  type StoreOptions,
+} from '../../../../src/entries/index.js';
+import { avro } from '../../../../src/entries/avro.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 
 const tables = { orders: table(t.strict({ id: t.string, total: t.number }), { primaryKey: 'id' }) };

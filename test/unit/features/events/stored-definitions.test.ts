@@ -8,7 +8,7 @@ import {
   storedDefinitions,
   table,
   type Tables,
-} from '../../../../src/index.js';
+} from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 

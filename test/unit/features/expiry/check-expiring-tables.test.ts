@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, table, type OnDelete } from '../../../../src/index.js';
+import { createStore, table, type OnDelete } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 
 const Item = t.strict({ id: t.string, of: t.union([t.string, t.null]), until: t.number });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { MemoirError } from '../../../../src/index.js';
+import type { MemoirError } from '../../../../src/entries/index.js';
 import { ExpiryClock } from '../../../../src/features/expiry/expiry-clock.js';
 
 const HOUR = 3_600_000;

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { openStore, table, type MemoirError } from '../../../../src/index.js';
+import { openStore, table, type MemoirError } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/memory-block-store.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';

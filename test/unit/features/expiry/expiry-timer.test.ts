@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { createStore, openReplica, table, type MemoirError } from '../../../../src/index.js';
+import { createStore, openReplica, table, type MemoirError } from '../../../../src/entries/index.js';
 
 const DAY = 86_400_000;
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-import { avro } from '../../../../src/avro.js';
-import { openStore, readSnapshot, table, type HistoryOptions } from '../../../../src/index.js';
+import { avro } from '../../../../src/entries/avro.js';
+import { openStore, readSnapshot, table, type HistoryOptions } from '../../../../src/entries/index.js';
 import { idle } from '../../../support/background-work.js';
 import { batchesRead, fill, filled, Item, numbers, open, wanted } from '../../../support/history-window.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';

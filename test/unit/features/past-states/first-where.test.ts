@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { View } from '../../../../src/index.js';
+import type { View } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 import { fill, filled, open, type tables } from '../../../support/history-window.js';
 

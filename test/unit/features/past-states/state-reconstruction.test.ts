@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { avro } from '../../../../src/avro.js';
-import { createStore, date, json, openStore, table } from '../../../../src/index.js';
+import { avro } from '../../../../src/entries/avro.js';
+import { createStore, date, json, openStore, table } from '../../../../src/entries/index.js';
 import { idle } from '../../../support/background-work.js';
 import { batchesRead, fill, filled, Item, numbers, refused, wanted } from '../../../support/history-window.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';

@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { commandOn, createFsm } from '../../../../src/fsm.js';
-import { createStore, openReplica, openStore, projection, readSnapshot, table } from '../../../../src/index.js';
+import { commandOn, createFsm } from '../../../../src/entries/fsm.js';
+import { createStore, openReplica, openStore, projection, readSnapshot, table } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 import { batchesRead, fill, filled, numbers, open, wanted } from '../../../support/history-window.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';

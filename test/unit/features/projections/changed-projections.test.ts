@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { groupBy, sum } from '../../../../src/folds.js';
-import { createStore, openStore, projection, readSnapshot, table } from '../../../../src/index.js';
-import { fileLog } from '../../../../src/log-file.js';
+import { groupBy, sum } from '../../../../src/entries/folds.js';
+import { createStore, openStore, projection, readSnapshot, table } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 
 const orders = table(t.strict({ id: t.string, customer: t.string, cents: t.Int }), { primaryKey: 'id' });
 const Total = t.strict({ customer: t.string, orders: t.Int });

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, projection, table } from '../../../../src/index.js';
+import { createStore, projection, table } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 
 const orders = table(t.strict({ id: t.number, price: t.number }), { primaryKey: 'id' });

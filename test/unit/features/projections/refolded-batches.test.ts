@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, openStore, projection, table, type StoreOptions } from '../../../../src/index.js';
-import { count, groupBy } from '../../../../src/folds.js';
+import { createStore, openStore, projection, table, type StoreOptions } from '../../../../src/entries/index.js';
+import { count, groupBy } from '../../../../src/entries/folds.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { rejectionOf } from '../../../support/thrown-errors.js';
 

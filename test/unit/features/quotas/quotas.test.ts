@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, openStore, projection, readSnapshot, table } from '../../../../src/index.js';
-import { createFsm, commandOn } from '../../../../src/fsm.js';
+import { createStore, openStore, projection, readSnapshot, table } from '../../../../src/entries/index.js';
+import { createFsm, commandOn } from '../../../../src/entries/fsm.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, date, table, type Table } from '../../../../src/index.js';
+import { createStore, date, table, type Table } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 
 const Customer = t.strict({ id: t.string, name: t.string });

@@ -1,7 +1,14 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, MemoirError, openStore, readSnapshot, table, type Reference } from '../../../../src/index.js';
+import {
+  createStore,
+  MemoirError,
+  openStore,
+  readSnapshot,
+  table,
+  type Reference,
+} from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 

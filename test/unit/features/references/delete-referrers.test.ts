@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, MemoirError, table } from '../../../../src/index.js';
+import { createStore, MemoirError, table } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 
 const maybe = t.union([t.string, t.null]);

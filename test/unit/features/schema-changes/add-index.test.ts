@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-import { createStore, table } from '../../../../src/index.js';
+import { createStore, table } from '../../../../src/entries/index.js';
 import { platform } from '../../../../src/platform/platform.js';
 import {
   runToEnd,

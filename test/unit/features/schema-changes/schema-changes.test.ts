@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import type { MemoirError } from '../../../../src/index.js';
-import { createStore, table } from '../../../../src/index.js';
+import type { MemoirError } from '../../../../src/entries/index.js';
+import { createStore, table } from '../../../../src/entries/index.js';
 import { errorOf, rejectionOf } from '../../../support/thrown-errors.js';
 
 const Task = t.intersection([

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { json } from '../../../../src/codecs/json/json-codec.js';
-import { createStore, readSnapshot, table } from '../../../../src/index.js';
+import { createStore, readSnapshot, table } from '../../../../src/entries/index.js';
 import { readSnapshotHeader } from '../../../../src/log/format/snapshot-decoder.js';
 import { verifySnapshotBytes } from '../../../../src/log/format/snapshot-verifier.js';
 

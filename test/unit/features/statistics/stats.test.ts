@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { definitionOf } from '../../../../src/codecs/definitions/table.js';
-import { createStore, table, type StoreOptions } from '../../../../src/index.js';
+import { createStore, table, type StoreOptions } from '../../../../src/entries/index.js';
 import { MemoryLog } from '../../../../src/log/memory/memory-log.js';
 import { RetainedLog } from '../../../../src/log/retained-log.js';
 import { Subscribers } from '../../../../src/log/streams/subscribers.js';

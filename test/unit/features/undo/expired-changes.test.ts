@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, table } from '../../../../src/index.js';
+import { createStore, table } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 
 const locks = table(t.strict({ id: t.string, until: t.number }), { primaryKey: 'id', expires: 'until' });

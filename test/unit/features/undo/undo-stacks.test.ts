@@ -1,8 +1,15 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, openStore, readSnapshot, table, undoStacks, type DurableStore } from '../../../../src/index.js';
-import { sharedLog } from '../../../../src/log-shared.js';
+import {
+  createStore,
+  openStore,
+  readSnapshot,
+  table,
+  undoStacks,
+  type DurableStore,
+} from '../../../../src/entries/index.js';
+import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { BlockMedium } from '../../../support/memory-block-store.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';

@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { createStore, openStore, projection, readSnapshot, table, upgrade } from '../../../../src/index.js';
-import type { OpenOptions, Tables, Upgrade } from '../../../../src/index.js';
+import { createStore, openStore, projection, readSnapshot, table, upgrade } from '../../../../src/entries/index.js';
+import type { OpenOptions, Tables, Upgrade } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 
 const oldCustomers = table(t.strict({ id: t.string, name: t.string, street: t.string }), { primaryKey: 'id' });

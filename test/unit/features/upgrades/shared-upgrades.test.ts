@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { openStore, table, upgrade, type Tables, type Upgrade } from '../../../../src/index.js';
+import { openStore, table, upgrade, type Tables, type Upgrade } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/memory-block-store.js';
 

@@ -11,7 +11,7 @@ import {
   type MemoirError,
   type Transaction,
   type View,
-} from '../../../../src/index.js';
+} from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { events, fill, LedgerFolder, tables, type Ledger } from '../../../support/ledger.js';
 import { BlockMedium } from '../../../support/memory-block-store.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { createStore } from '../../../../src/index.js';
+import { createStore } from '../../../../src/entries/index.js';
 import { idle } from '../../../support/background-work.js';
 import { fill, LedgerFolder, tables } from '../../../support/ledger.js';
 

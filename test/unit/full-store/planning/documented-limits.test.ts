@@ -1,7 +1,7 @@
 // The limits that docs/releases.md states, and their ways out.
 import { expect, it } from 'vitest';
 
-import { planRelease } from '../../../../src/index.js';
+import { planRelease } from '../../../../src/entries/index.js';
 import type { Row, Store } from '../../../model/harness/store-types.js';
 import { put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
 

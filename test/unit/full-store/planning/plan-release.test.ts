@@ -3,8 +3,8 @@ import { readdirSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
-import { effects, event, planRelease, projection, upgrade, valueProjection } from '../../../../src/index.js';
-import { sharedLog } from '../../../../src/log-shared.js';
+import { effects, event, planRelease, projection, upgrade, valueProjection } from '../../../../src/entries/index.js';
+import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { BlockMedium } from '../../../support/memory-block-store.js';
 import { emit, openRelease, put, releaseFolder, rowsWith, text, type Release } from '../../../support/releases.js';
 

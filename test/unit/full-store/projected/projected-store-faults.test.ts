@@ -1,6 +1,12 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { createStore, projection, readSnapshot, type MemoirError, type ProjectOptions } from '../../../../src/index.js';
+import {
+  createStore,
+  projection,
+  readSnapshot,
+  type MemoirError,
+  type ProjectOptions,
+} from '../../../../src/entries/index.js';
 import { base, events, paid, totals, totalsTables } from '../../../support/order-projections.js';
 
 const errors: MemoirError[] = [];

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { createStore, readSnapshot, type ProjectOptions } from '../../../../src/index.js';
+import { createStore, readSnapshot, type ProjectOptions } from '../../../../src/entries/index.js';
 import { base, events, paid, totals } from '../../../support/order-projections.js';
 
 const make = () => createStore({ tables: base, events, stateHash: true, onError: () => {} });

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-import { createStore, openStore, projection, readSnapshot, type MemoirError } from '../../../../src/index.js';
+import { createStore, openStore, projection, readSnapshot, type MemoirError } from '../../../../src/entries/index.js';
 import { base, events, totalsTables } from '../../../support/order-projections.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 

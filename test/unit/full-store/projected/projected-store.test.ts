@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { createStore, projection, readSnapshot, type MemoirError } from '../../../../src/index.js';
+import { createStore, projection, readSnapshot, type MemoirError } from '../../../../src/entries/index.js';
 import { base, debts, events, paid, totals, totalsTables } from '../../../support/order-projections.js';
 
 const errors: MemoirError[] = [];

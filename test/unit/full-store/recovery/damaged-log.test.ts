@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { MemoirError, openStore, table } from '../../../../src/index.js';
+import { MemoirError, openStore, table } from '../../../../src/entries/index.js';
 import { SimulatedDisk } from '../../../support/simulated-disk.js';
 import { SimulatedHost } from '../../../support/simulated-host.js';
 

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { openStore, table } from '../../../../src/index.js';
-import { fileLog } from '../../../../src/log-file.js';
+import { openStore, table } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 import { OrderedTree } from '../../../../src/projections/indexes/tree/ordered-tree.js';
 
 const Task = t.strict({ id: t.string, status: t.string });

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { MemoirError, openStore, table } from '../../../../src/index.js';
+import { MemoirError, openStore, table } from '../../../../src/entries/index.js';
 import { errors, fill, openOn, put, tables } from '../../../support/durable-items.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 
 import { ByteReader } from '../../../../src/codecs/bytes/byte-reader.js';
 import { containerHead, readHead } from '../../../../src/codecs/bytes/avro-container.js';
-import type { LogPlan } from '../../../../src/index.js';
+import type { LogPlan } from '../../../../src/entries/index.js';
 import { errors, fill, openOn, put } from '../../../support/durable-items.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 

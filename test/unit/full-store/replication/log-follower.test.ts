@@ -6,9 +6,9 @@ import * as t from 'io-ts';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { createStore, openStore, table } from '../../../../src/index.js';
-import type { FollowingStore, LogPlan, MemoirError } from '../../../../src/index.js';
-import type { Disk } from '../../../../src/log-file.js';
+import { createStore, openStore, table } from '../../../../src/entries/index.js';
+import type { FollowingStore, LogPlan, MemoirError } from '../../../../src/entries/index.js';
+import type { Disk } from '../../../../src/entries/log-file.js';
 import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
 import { fastDisk } from '../../../support/fast-disk.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, openReplica, readSnapshot, table } from '../../../../src/index.js';
-import { count, groupBy } from '../../../../src/folds.js';
+import { createStore, openReplica, readSnapshot, table } from '../../../../src/entries/index.js';
+import { count, groupBy } from '../../../../src/entries/folds.js';
 import { runs } from '../../../support/runs.js';
 
 const Task = t.strict({ id: t.string, n: t.Int });

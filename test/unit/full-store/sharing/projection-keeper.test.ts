@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 
-import { groupBy, sum } from '../../../../src/folds.js';
-import { openStore, table, valueProjection, type Projection } from '../../../../src/index.js';
+import { groupBy, sum } from '../../../../src/entries/folds.js';
+import { openStore, table, valueProjection, type Projection } from '../../../../src/entries/index.js';
 import { sharedLog, type SharedLogOptions } from '../../../../src/log/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { BlockMedium } from '../../../support/memory-block-store.js';

@@ -2,7 +2,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { openStore, table, type FollowingStore } from '../../../../src/index.js';
+import { openStore, table, type FollowingStore } from '../../../../src/entries/index.js';
 import { decodeBlock, encodeBlock } from '../../../../src/log/blocks/block.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { collect } from '../../../support/async-iterables.js';

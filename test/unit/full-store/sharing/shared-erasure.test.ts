@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { MemoirError, openStore, table } from '../../../../src/index.js';
+import { MemoirError, openStore, table } from '../../../../src/entries/index.js';
 import type { BlockStore } from '../../../../src/log/blocks/block-store.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';

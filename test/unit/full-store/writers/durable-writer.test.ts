@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { openStore, table } from '../../../../src/index.js';
-import type { FileLogOptions } from '../../../../src/log-file.js';
+import { openStore, table } from '../../../../src/entries/index.js';
+import type { FileLogOptions } from '../../../../src/entries/log-file.js';
 import { SimulatedDisk } from '../../../support/simulated-disk.js';
 import { SimulatedHost } from '../../../support/simulated-host.js';
 

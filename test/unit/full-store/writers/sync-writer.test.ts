@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import type { SyncStore } from '../../../../src/full-store/types/writable-store.js';
-import { openStore, table, undoStacks, type SyncOptions } from '../../../../src/index.js';
+import { openStore, table, undoStacks, type SyncOptions } from '../../../../src/entries/index.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { SimulatedDisk, type DiskFault } from '../../../support/simulated-disk.js';

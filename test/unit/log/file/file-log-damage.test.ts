@@ -1,9 +1,9 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { avro } from '../../../../src/avro.js';
+import { avro } from '../../../../src/entries/avro.js';
 import { crc32c } from '../../../../src/codecs/bytes/crc32c.js';
-import { createStore, json, MemoirError, table } from '../../../../src/index.js';
+import { createStore, json, MemoirError, table } from '../../../../src/entries/index.js';
 import { scanSnapshot, type SnapshotScan } from '../../../../src/log/file/repair/snapshot-scan.js';
 import { collect } from '../../../support/async-iterables.js';
 import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';

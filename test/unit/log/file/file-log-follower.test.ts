@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { DiskFile } from '../../../../src/log-file.js';
+import type { DiskFile } from '../../../../src/entries/log-file.js';
 import { bodiesAfter, collect, schemaOf } from '../../../support/byte-log-contract.js';
 import { SimulatedDisk } from '../../../support/simulated-disk.js';
 import { SimulatedHost } from '../../../support/simulated-host.js';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { openStore, table } from '../../../../src/index.js';
-import { fileLog } from '../../../../src/log-file.js';
+import { openStore, table } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 import { goldenTables } from '../../../golden/history.js';
 import { root } from '../../../support/repository.js';
 

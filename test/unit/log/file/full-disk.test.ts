@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { openStore, table } from '../../../../src/index.js';
+import { openStore, table } from '../../../../src/entries/index.js';
 import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
 import { SimulatedDisk } from '../../../support/simulated-disk.js';
 import { SimulatedHost } from '../../../support/simulated-host.js';

@@ -7,7 +7,7 @@ import { finalize } from 'rxjs';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, openStore, table, type Store } from '../../../../src/index.js';
+import { createStore, openStore, table, type Store } from '../../../../src/entries/index.js';
 
 const tables = { items: table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' }) };
 type Items = Pick<Store<typeof tables>, 'changes' | 'live' | 'follow' | 'consume' | 'waitFor' | 'head' | 'stats'>;

@@ -4,7 +4,7 @@ import * as t from 'io-ts';
 import * as rxjs from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, table } from '../../../../src/index.js';
+import { createStore, table } from '../../../../src/entries/index.js';
 
 const tables = { items: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 

@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { asyncScheduler, delay, firstValueFrom, map, mergeMap, observeOn, share, type Observable } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import type { MemoirError } from '../../../../src/index.js';
-import { createStore, table, type StoreOptions } from '../../../../src/index.js';
+import type { MemoirError } from '../../../../src/entries/index.js';
+import { createStore, table, type StoreOptions } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' });

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, table } from '../../../../src/index.js';
+import { createStore, table } from '../../../../src/entries/index.js';
 
 const tables = { items: table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } }) };
 

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, table, type StoreOptions } from '../../../../src/index.js';
+import { createStore, table, type StoreOptions } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 import { fill, filled } from '../../../support/history-window.js';
 

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, readSnapshot, table } from '../../../../src/index.js';
+import { createStore, readSnapshot, table } from '../../../../src/entries/index.js';
 
 const ROWS = 5000;
 const Value = t.union([t.string, t.number, t.boolean, t.null, t.undefined]);

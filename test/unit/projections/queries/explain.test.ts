@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, date, table } from '../../../../src/index.js';
+import { createStore, date, table } from '../../../../src/entries/index.js';
 
 const Task = t.strict({
   id: t.string,

@@ -3,9 +3,9 @@ import { inspect } from 'node:util';
 import * as t from 'io-ts';
 import { describe, expect, it, vi } from 'vitest';
 
-import { count, groupBy } from '../../../../src/folds.js';
-import { commandOn, createFsm } from '../../../../src/fsm.js';
-import { createStore, date, openReplica, openStore, table } from '../../../../src/index.js';
+import { count, groupBy } from '../../../../src/entries/folds.js';
+import { commandOn, createFsm } from '../../../../src/entries/fsm.js';
+import { createStore, date, openReplica, openStore, table } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 
 const tasks = table(t.strict({ id: t.number }), { primaryKey: 'id', indexes: { down: { by: ({ id }) => [-id] } } });

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, table } from '../../../../src/index.js';
+import { createStore, table } from '../../../../src/entries/index.js';
 
 describe('a transaction that is rolled back', () => {
   it('leaves no memory behind, even after hundreds of thousands of writes', () => {

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, openStore, table } from '../../../../src/index.js';
+import { createStore, openStore, table } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { errorOf } from '../../../support/thrown-errors.js';
 

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { createStore, readSnapshot, table } from '../../../../../src/index.js';
-import { writeSnapshot } from '../../../../../src/log-file.js';
+import { createStore, readSnapshot, table } from '../../../../../src/entries/index.js';
+import { writeSnapshot } from '../../../../../src/entries/log-file.js';
 
 const tables = { items: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 let dir: string;

@@ -7,8 +7,8 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { count, groupBy, join, sum } from '../../../../../src/folds.js';
-import { createStore, projection, table } from '../../../../../src/index.js';
+import { count, groupBy, join, sum } from '../../../../../src/entries/folds.js';
+import { createStore, projection, table } from '../../../../../src/entries/index.js';
 import { platform } from '../../../../../src/platform/platform.js';
 import { runs } from '../../../../support/runs.js';
 

@@ -7,7 +7,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { createStore, MemoirError, openStore, readSnapshot } from '../../../../../src/index.js';
+import { createStore, MemoirError, openStore, readSnapshot } from '../../../../../src/entries/index.js';
 import { base, debts, events, found, naive, paid, totals } from '../../../../support/order-projections.js';
 import { MemoryMedium } from '../../../../support/memory-byte-log.js';
 import { runs } from '../../../../support/runs.js';

@@ -7,8 +7,8 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, table } from '../../../../../src/index.js';
-import { average, count, groupBy, join, max, min, sum, topN, window } from '../../../../../src/folds.js';
+import { createStore, table } from '../../../../../src/entries/index.js';
+import { average, count, groupBy, join, max, min, sum, topN, window } from '../../../../../src/entries/folds.js';
 import { runs } from '../../../../support/runs.js';
 
 const Order = t.strict({ id: t.string, customer: t.string, kind: t.string, cents: t.number, tags: t.array(t.string) });

@@ -6,7 +6,7 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { compareKeys, type Key } from '../../../../../src/codecs/keys/key.js';
-import { createStore, table, type View } from '../../../../../src/index.js';
+import { createStore, table, type View } from '../../../../../src/entries/index.js';
 import { runs } from '../../../../support/runs.js';
 import { TestRandom } from '../../../../support/test-random.js';
 

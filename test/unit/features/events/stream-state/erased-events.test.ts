@@ -5,8 +5,15 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { createStore, event, openReplica, openStore, table, type Transaction } from '../../../../../src/index.js';
-import { fileLog } from '../../../../../src/log-file.js';
+import {
+  createStore,
+  event,
+  openReplica,
+  openStore,
+  table,
+  type Transaction,
+} from '../../../../../src/entries/index.js';
+import { fileLog } from '../../../../../src/entries/log-file.js';
 import { fastDisk } from '../../../../support/fast-disk.js';
 
 const tables = { people: table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id' }) };

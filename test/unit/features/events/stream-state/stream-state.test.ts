@@ -1,10 +1,18 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { avro } from '../../../../../src/avro.js';
-import { createStore, decideOn, event, json, openReplica, openStore, readSnapshot } from '../../../../../src/index.js';
-import type { EventStream, Snapshot, Transaction } from '../../../../../src/index.js';
-import { sharedLog } from '../../../../../src/log-shared.js';
+import { avro } from '../../../../../src/entries/avro.js';
+import {
+  createStore,
+  decideOn,
+  event,
+  json,
+  openReplica,
+  openStore,
+  readSnapshot,
+} from '../../../../../src/entries/index.js';
+import type { EventStream, Snapshot, Transaction } from '../../../../../src/entries/index.js';
+import { sharedLog } from '../../../../../src/entries/log-shared.js';
 import { BlockMedium } from '../../../../support/memory-block-store.js';
 import { MemoryMedium } from '../../../../support/memory-byte-log.js';
 import { account, events, tables } from '../../../../support/paying-machine.js';

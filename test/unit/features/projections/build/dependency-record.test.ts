@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { count, groupBy, join, max, min, sum, topN, window } from '../../../../../src/folds.js';
+import { count, groupBy, join, max, min, sum, topN, window } from '../../../../../src/entries/folds.js';
 import {
   createStore,
   event,
@@ -10,9 +10,9 @@ import {
   projection,
   readSnapshot,
   table,
-} from '../../../../../src/index.js';
-import { valueProjection } from '../../../../../src/index.js';
-import { sharedLog } from '../../../../../src/log-shared.js';
+} from '../../../../../src/entries/index.js';
+import { valueProjection } from '../../../../../src/entries/index.js';
+import { sharedLog } from '../../../../../src/entries/log-shared.js';
 import { BlockMedium } from '../../../../support/memory-block-store.js';
 import { errorOf } from '../../../../support/thrown-errors.js';
 

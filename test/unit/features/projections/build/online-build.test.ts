@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { RetainedLog } from '../../../../../src/log/retained-log.js';
 import { Engine } from '../../../../../src/projections/tables/engine.js';
-import { createStore, projection, table } from '../../../../../src/index.js';
+import { createStore, projection, table } from '../../../../../src/entries/index.js';
 import { MemoryLog } from '../../../../../src/log/memory/memory-log.js';
 import { projectionOf } from '../../../../../src/features/projections/definition/projection.js';
 import { resolveStoreOptions } from '../../../../../src/full-store/full-settings.js';

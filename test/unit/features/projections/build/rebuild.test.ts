@@ -1,7 +1,14 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { createStore, openStore, projection, readSnapshot, table, valueProjection } from '../../../../../src/index.js';
+import {
+  createStore,
+  openStore,
+  projection,
+  readSnapshot,
+  table,
+  valueProjection,
+} from '../../../../../src/entries/index.js';
 import { base, debts, events, paid, totals } from '../../../../support/order-projections.js';
 import { MemoryMedium } from '../../../../support/memory-byte-log.js';
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { createStore, openStore, readSnapshot, type LogPlan } from '../../../../../src/index.js';
+import { createStore, openStore, readSnapshot, type LogPlan } from '../../../../../src/entries/index.js';
 import { base, debts, events, paid, totals } from '../../../../support/order-projections.js';
 import { MemoryMedium } from '../../../../support/memory-byte-log.js';
 

@@ -1,8 +1,15 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, openStore, projection, readSnapshot, table, valueProjection } from '../../../../../src/index.js';
-import { commandOn, createFsm } from '../../../../../src/fsm.js';
+import {
+  createStore,
+  openStore,
+  projection,
+  readSnapshot,
+  table,
+  valueProjection,
+} from '../../../../../src/entries/index.js';
+import { commandOn, createFsm } from '../../../../../src/entries/fsm.js';
 import { base, debts, events, orders, paid, totals } from '../../../../support/order-projections.js';
 import { MemoryMedium } from '../../../../support/memory-byte-log.js';
 

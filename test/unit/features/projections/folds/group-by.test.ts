@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { average, count, groupBy, min, sum } from '../../../../../src/folds.js';
-import { createStore, table } from '../../../../../src/index.js';
+import { average, count, groupBy, min, sum } from '../../../../../src/entries/folds.js';
+import { createStore, table } from '../../../../../src/entries/index.js';
 import { errorOf } from '../../../../support/thrown-errors.js';
 
 const Order = t.intersection([

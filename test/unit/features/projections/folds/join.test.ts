@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { join } from '../../../../../src/folds.js';
-import { table } from '../../../../../src/index.js';
+import { join } from '../../../../../src/entries/folds.js';
+import { table } from '../../../../../src/entries/index.js';
 import { errorOf } from '../../../../support/thrown-errors.js';
 
 const orders = table(t.strict({ id: t.string, customer: t.string, cents: t.Int }), {

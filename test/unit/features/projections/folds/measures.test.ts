@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 
-import { average, count, groupBy, max, min, sum, window } from '../../../../../src/folds.js';
-import { createStore, table } from '../../../../../src/index.js';
+import { average, count, groupBy, max, min, sum, window } from '../../../../../src/entries/folds.js';
+import { createStore, table } from '../../../../../src/entries/index.js';
 
 const Vote = t.strict({ id: t.number, film: t.string, stars: t.union([t.number, t.null]) });
 const votes = table(Vote, { primaryKey: 'id' });

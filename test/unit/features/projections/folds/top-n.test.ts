@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { topN } from '../../../../../src/folds.js';
-import { table } from '../../../../../src/index.js';
+import { topN } from '../../../../../src/entries/folds.js';
+import { table } from '../../../../../src/entries/index.js';
 import { errorOf } from '../../../../support/thrown-errors.js';
 
 const Order = t.intersection([

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { count, window } from '../../../../../src/folds.js';
+import { count, window } from '../../../../../src/entries/folds.js';
 import { errorOf } from '../../../../support/thrown-errors.js';
 
 const Paid = t.strict({ cents: t.Int });

@@ -16,7 +16,7 @@ import { setTimeout } from 'node:timers/promises';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { fileLog } from '../../../../../src/log-file.js';
+import { fileLog } from '../../../../../src/entries/log-file.js';
 import type { Disk } from '../../../../../src/log/file/host/disk.js';
 import { nodeDisk } from '../../../../../src/log/file/host/node-disk.js';
 import type { ByteLog, Entry, LogChange } from '../../../../../src/log/byte-log.js';

@@ -2,7 +2,7 @@ import { streams } from 'avsc';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { openStore, table } from '../../../../../src/index.js';
+import { openStore, table } from '../../../../../src/entries/index.js';
 import { freeSpaceHead, isFreeSpace } from '../../../../../src/log/file/segments/free-space.js';
 import { collect } from '../../../../support/async-iterables.js';
 import { bodiesAfter, bodyOf, schemaOf } from '../../../../support/byte-log-contract.js';

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, vi } from 'vitest';
 
-import { createStore, table } from '../../../../../src/index.js';
+import { createStore, table } from '../../../../../src/entries/index.js';
 import { IndexHistory } from '../../../../../src/projections/indexes/history/index-history.js';
 
 const tables = { items: table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } }) };

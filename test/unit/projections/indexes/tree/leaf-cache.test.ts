@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-import { createStore, table, type View } from '../../../../../src/index.js';
+import { createStore, table, type View } from '../../../../../src/entries/index.js';
 import { ChunkedArray } from '../../../../../src/projections/indexes/chunked-array.js';
 import { Leaves } from '../../../../../src/projections/indexes/tree/leaves.js';
 import { TestRandom } from '../../../../support/test-random.js';

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it, vi } from 'vitest';
 
 import { checkTree, treeEntries } from '../../../../../src/features/consistency/check-tree.js';
-import { createStore, table } from '../../../../../src/index.js';
+import { createStore, table } from '../../../../../src/entries/index.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
 import { OrderedTree } from '../../../../../src/projections/indexes/tree/ordered-tree.js';
 

@@ -1,1 +1,0 @@
-export { avro } from './codecs/avro/avro-codec.js';

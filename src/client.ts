@@ -1,4 +1,0 @@
-export { connect } from './client/connect.js';
-export type { Client, ClientStatus, ConnectOptions, Synced, WaitingCommand } from './client/client-types.js';
-export { ServerError } from './client/transport.js';
-export type { Problem, ProblemReason } from './protocol/problem.js';

@@ -1,0 +1,3 @@
+export { askProgram } from '../control/ask-program.js';
+export { openControlSocket, type ControlledStore, type ControlSocket } from '../control/control-socket.js';
+export type { ControlAnswer, ControlRequest, KeyedRow } from '../control/messages.js';

@@ -1,0 +1,1 @@
+export { tryTransact, type Transacted } from '../fp/try-transact.js';

@@ -1,0 +1,175 @@
+export { purely } from '../platform/purity-guard.js';
+export { isStackFull } from '../platform/stack-guard.js';
+export { messageOf } from '../platform/error-message.js';
+export { MemoirError, type ErrorCode, type ErrorFields } from '../platform/errors.js';
+export type { ByteCodec, RowCoder, RowReader } from '../codecs/schema/byte-codec.js';
+export { json } from '../codecs/json/json-codec.js';
+export type { Migrate } from '../codecs/evolution/current-schema.js';
+export type { Codec, TypeOf } from '../codecs/values/codec.js';
+export { event, type EventCodec, type EventOptions } from '../features/events/event.js';
+export type {
+  CodecEvents as Events,
+  DomainEvent,
+  Events as EventSchemas,
+  NoEvents,
+} from '../codecs/definitions/event-types.js';
+export { outputCodec, withShape } from '../codecs/standard-schema/output-codec.js';
+export type { StandardSchema } from '../codecs/standard-schema/standard-schema.js';
+export type { Schema, WrittenOf } from '../codecs/standard-schema/standard-types.js';
+export type { IndexKind } from '../codecs/definitions/index-definition.js';
+export type { Key, KeyPart } from '../codecs/keys/key.js';
+export { compareKeys } from '../codecs/keys/key.js';
+export { decodeKey, encodeKey } from '../codecs/keys/key-encoding.js';
+export { bytes, date } from '../codecs/values/date-and-bytes.js';
+export type { EventOrigin } from '../codecs/evolution/migration-steps.js';
+export { planRelease, type ReleasePlan } from '../full-store/planning/plan-release.js';
+export type { ReleaseChange, Safety } from '../features/schema-changes/release-changes.js';
+export { storedDefinitions, type StoredDefinitions } from '../features/events/stored-definitions.js';
+export type { NoReferences, OnDelete, Reference, ReferenceOptions } from '../codecs/definitions/reference-types.js';
+export { table } from '../table.js';
+export type {
+  FieldNotes,
+  IndexKey,
+  IndexOptions,
+  IndexSpec,
+  KeyOf,
+  Quota,
+  Range,
+  RowOf,
+  Table,
+  TableOptions,
+  Tables,
+} from '../codecs/definitions/table-types.js';
+export { equalPlain } from '../codecs/values/equality.js';
+export { valueCoder, type ValueCoder } from '../codecs/schema/value-coder.js';
+export type { Batch, Change, ChangeKind, Meta } from '../log/batch.js';
+export type {
+  ConsumerPosition,
+  ConsumerStatus,
+  ByteLog,
+  Entry,
+  FollowedLog,
+  LogCaps,
+  LogChange,
+  LogPlan,
+  LogRewrite,
+  LogStart,
+  ReadableLog,
+  ReadableShelf,
+  ReadableSnapshotStore,
+  RewrittenFiles,
+  Shelf,
+  SnapshotEvery,
+  SnapshotStore,
+  WrittenSchema,
+} from '../log/byte-log.js';
+export type { Consumption } from '../features/consumers/consumer.js';
+export type { Marker } from '../log/streams/cursor.js';
+export type { EventStream, StreamEvent, StreamRange } from '../log/event-stream-types.js';
+export type { Keep } from '../log/retention-options.js';
+export type { Block, Gap, Policy } from '../features/consumers/backpressure.js';
+export type { Position } from '../log/position.js';
+export type { Abort } from '../platform/abort.js';
+export type { DurationStats } from '../platform/duration-histogram.js';
+export type { Subscriber } from '../log/streams/subscribers.js';
+export type { QuotaStats } from '../features/quotas/quotas.js';
+export type { Bound, Explanation } from '../projections/queries/explain.js';
+export type { Holder } from '../projections/history/pins.js';
+export type { PinStats } from '../features/statistics/stats.js';
+export { effects } from '../features/effects/effect.js';
+export type { EffectContext, EffectOptions, EffectRetry, Effects } from '../features/effects/effect-types.js';
+export type { HistoryOptions } from '../projections/history/retention.js';
+export type { Equality, Stamped } from '../projections/queries/live/maintainer.js';
+export type {
+  Page,
+  PageRange,
+  PageToken,
+  Patch,
+  ScanRange,
+  TableReader,
+  TableWriter,
+  View,
+} from '../projections/queries/view-types.js';
+export type {
+  BuildStats,
+  HistoryStats,
+  IndexStats,
+  StoredLogStats,
+  StoreStats,
+  TableStats,
+  WriteStats,
+} from '../features/statistics/stats.js';
+export type { Snapshot, SnapshotOptions } from '../features/snapshots/snapshot.js';
+export type { ReadSnapshotOptions, VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
+export { projection, valueProjection } from '../features/projections/definition/projection.js';
+export type {
+  DerivedTables,
+  Fold,
+  FoldedBatch,
+  Folds,
+  FoldTools,
+  Projection,
+  ProjectionSources,
+  TableProjection,
+  TablesOf,
+  ValueFolds,
+  ValueProjection,
+  ValueRow,
+  ValueTable,
+} from '../features/projections/definition/projection-types.js';
+export { openStore } from '../full-store/open-store.js';
+export { readLog, type ReadLogOptions } from '../full-store/read-log-batches.js';
+export { openReplica } from '../full-store/replication/open-replica.js';
+export { readSnapshot } from '../features/snapshots/read-snapshot.js';
+export { undoStacks, type UndoStacks } from '../features/undo/undo-stacks.js';
+export { checkCompatibility, describeSchema, type SchemaSource } from '../features/schema-changes/compatibility.js';
+export { createStore } from '../full-store/create-store.js';
+export type { AnyStore, DurableStore, Store, SyncStore } from '../full-store/types/writable-store.js';
+export type { SharedStore, WriterInfo } from '../full-store/types/shared-store.js';
+export type { OpenOptions, RestoreOptions, Sampling, StoreOptions, SyncOptions } from '../full-store/types/options.js';
+export type {
+  AsyncTransaction,
+  AsyncTransactionTools,
+  AsyncTransactOptions,
+} from '../features/async-transactions/async-types.js';
+export { decideOn, decider } from '../features/events/decider.js';
+export type { AnyFact, Decided, DecideOptions, Decider, FactOf } from '../features/events/decider.js';
+export type { Expectation, QueryExpectation, StreamExpectation } from '../txn/expectation.js';
+export type {
+  Appended,
+  DryRun,
+  Emitter,
+  NextIdOptions,
+  Repeated,
+  TransactOptions,
+  Transaction,
+  TransactionTools,
+  Unchanged,
+  WritableEventStream,
+} from '../txn/transaction-types.js';
+export type { Parked } from '../features/projections/build/parked-batches.js';
+export type { ProjectedStore, ProjectOptions, ReadableStore } from '../full-store/types/readable-store.js';
+export type { Rebuilding, RebuildOptions, Rebuilt } from '../features/projections/rebuild-types.js';
+export type { Delivery, StoreEffects } from '../features/effects/control-types.js';
+export type { EffectStats } from '../features/effects/outbox-reader.js';
+export type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
+export type { UndoOptions, Undone } from '../features/undo/undo-types.js';
+export type { PersonalFields } from '../features/events/personal-fields.js';
+export type { EraseOptions, ErasedRow, ErasureDoubt, ErasureReceipt } from '../features/erasure/erasure-types.js';
+export type { Replica, ReplicaOptions, ReplicaSource } from '../full-store/types/replica.js';
+export type { FollowingOptions, FollowingStore } from '../full-store/types/following-store.js';
+export type { AddIndexOptions } from '../features/schema-changes/schema-changes.js';
+export type {
+  NewName,
+  One,
+  WithIndex,
+  WithTable,
+  WithoutIndex,
+} from '../features/schema-changes/schema-change-types.js';
+export type { FollowOptions, StreamOptions, WithMarkers } from '../store/stream-options.js';
+export { upgrade } from '../features/upgrades/upgrade.js';
+export type { Upgrade, UpgradeOptions, UpgradePortions } from '../features/upgrades/upgrade.js';
+export type { Limits } from '../txn/writes/write-context.js';
+export type { Strict } from '../store/store-options.js';
+export type { HistoryRange, RowChange, ViewOf } from '../store/store-types.js';
+export type { Coalesced, Consumed, ConsumeOptions } from '../features/consumers/consumer-types.js';

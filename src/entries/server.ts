@@ -1,0 +1,19 @@
+export { sessionTables, type SessionTables } from '../fsm/session-tables.js';
+export type { CommandOutcome, CommandsRequest, CommandsResponse, Refusal, WireCommand } from '../protocol/commands.js';
+export type { WireTable } from '../protocol/definitions.js';
+export type { Problem, ProblemReason } from '../protocol/problem.js';
+export type {
+  SyncError,
+  SyncHeartbeat,
+  SyncMessage,
+  SyncRequest,
+  SyncResume,
+  SyncStart,
+  SyncUpdate,
+} from '../protocol/sync.js';
+export type { AccessOptions, AccessRule, AccessRules, EventRules } from '../server/access/access-options.js';
+export type { RequestHead } from '../server/http/exchange.js';
+export type { ServerLimits } from '../server/limits.js';
+export type { Authenticate, Login } from '../server/login.js';
+export type { CommandRetention, Forward, Propose, ServeOptions } from '../server/options.js';
+export { serve, type ServerHandler } from '../server/serve.js';

@@ -1,1 +1,0 @@
-export { tryTransact, type Transacted } from './fp/try-transact.js';

@@ -1,1 +1,0 @@
-export { nodeHandler, type NodeHandler } from './server/node/node-handler.js';
