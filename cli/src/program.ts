@@ -1,21 +1,21 @@
 import { Command } from 'commander';
 
-import { backupCommand, restoreCommand } from './commands/backup.js';
-import { compactCommand } from './commands/compact.js';
-import { diffCommand } from './commands/diff.js';
-import { exportCommand } from './commands/export.js';
-import { historyCommand } from './commands/history.js';
-import { importCommand } from './commands/import.js';
-import { infoCommand } from './commands/info.js';
-import { lockCommand } from './commands/lock.js';
-import { logCommand } from './commands/log.js';
-import { planCommand } from './commands/plan.js';
-import { repairCommand } from './commands/repair.js';
-import { rowsCommand } from './commands/rows.js';
-import { sqlCommand } from './commands/sql.js';
-import { studioCommand } from './commands/studio.js';
-import { undoCommand } from './commands/undo.js';
-import { verifyCommand } from './commands/verify.js';
+import { backupCommand, restoreCommand } from './subcommands/backup.js';
+import { compactCommand } from './subcommands/compact.js';
+import { diffCommand } from './subcommands/diff.js';
+import { exportCommand } from './subcommands/export.js';
+import { historyCommand } from './subcommands/history.js';
+import { importCommand } from './subcommands/import.js';
+import { infoCommand } from './subcommands/info.js';
+import { lockCommand } from './subcommands/lock.js';
+import { logCommand } from './subcommands/log.js';
+import { planCommand } from './subcommands/plan.js';
+import { repairCommand } from './subcommands/repair.js';
+import { rowsCommand } from './subcommands/rows.js';
+import { sqlCommand } from './subcommands/sql.js';
+import { studioCommand } from './subcommands/studio.js';
+import { undoCommand } from './subcommands/undo.js';
+import { verifyCommand } from './subcommands/verify.js';
 import { EXIT_CODES } from './failure.js';
 import type { Terminal } from './output/terminal.js';
 

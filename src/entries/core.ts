@@ -24,8 +24,8 @@ export type { Position } from '../log/position.js';
 export type { Keep } from '../log/retention-options.js';
 export type { Marker } from '../log/streams/cursor.js';
 export type { Holder } from '../projections/history/pins.js';
-export type { Bound, Explanation } from '../projections/queries/explain.js';
-export type { Equality, Stamped } from '../projections/queries/live/maintainer.js';
+export type { Bound, Explanation } from '../projections/views/explain.js';
+export type { Equality, Stamped } from '../projections/views/live/maintainer.js';
 export type {
   Page,
   PageRange,
@@ -35,7 +35,7 @@ export type {
   TableReader,
   TableWriter,
   View,
-} from '../projections/queries/view-types.js';
+} from '../projections/views/view-types.js';
 export type { Expectation, QueryExpectation } from '../txn/expectation.js';
 export type { Appended, DryRun, Repeated, Transaction, TransactOptions, Unchanged } from '../txn/transaction-types.js';
 export { createStore, type CoreStoreOptions } from '../store/core-store.js';

@@ -1,5 +1,5 @@
-export { groupBy, type Grouped, type GroupByOptions } from '../features/projections/folds/group-by.js';
-export { join, type JoinOptions } from '../features/projections/folds/join.js';
+export { groupBy, type Grouped, type GroupByOptions } from '../features/derived-tables/folds/group-by.js';
+export { join, type JoinOptions } from '../features/derived-tables/folds/join.js';
 export {
   average,
   count,
@@ -9,6 +9,6 @@ export {
   type Measure,
   type Measured,
   type Measures,
-} from '../features/projections/folds/measures.js';
-export { topN, type Ranked, type TopNOptions } from '../features/projections/folds/top-n.js';
-export { window, type Windowed, type WindowOptions } from '../features/projections/folds/window.js';
+} from '../features/derived-tables/folds/measures.js';
+export { topN, type Ranked, type TopNOptions } from '../features/derived-tables/folds/top-n.js';
+export { window, type Windowed, type WindowOptions } from '../features/derived-tables/folds/window.js';

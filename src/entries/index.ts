@@ -73,13 +73,13 @@ export type { Abort } from '../platform/abort.js';
 export type { DurationStats } from '../platform/duration-histogram.js';
 export type { Subscriber } from '../log/streams/subscribers.js';
 export type { QuotaStats } from '../features/quotas/quotas.js';
-export type { Bound, Explanation } from '../projections/queries/explain.js';
+export type { Bound, Explanation } from '../projections/views/explain.js';
 export type { Holder } from '../projections/history/pins.js';
 export type { PinStats } from '../features/statistics/stats.js';
 export { effects } from '../features/effects/effect.js';
 export type { EffectContext, EffectOptions, EffectRetry, Effects } from '../features/effects/effect-types.js';
 export type { HistoryOptions } from '../projections/history/retention.js';
-export type { Equality, Stamped } from '../projections/queries/live/maintainer.js';
+export type { Equality, Stamped } from '../projections/views/live/maintainer.js';
 export type {
   Page,
   PageRange,
@@ -89,7 +89,7 @@ export type {
   TableReader,
   TableWriter,
   View,
-} from '../projections/queries/view-types.js';
+} from '../projections/views/view-types.js';
 export type {
   BuildStats,
   HistoryStats,
@@ -101,7 +101,7 @@ export type {
 } from '../features/statistics/stats.js';
 export type { Snapshot, SnapshotOptions } from '../features/snapshots/snapshot.js';
 export type { ReadSnapshotOptions, VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
-export { projection, valueProjection } from '../features/projections/definition/projection.js';
+export { projection, valueProjection } from '../features/derived-tables/definition/projection.js';
 export type {
   DerivedTables,
   Fold,
@@ -116,7 +116,7 @@ export type {
   ValueProjection,
   ValueRow,
   ValueTable,
-} from '../features/projections/definition/projection-types.js';
+} from '../features/derived-tables/definition/projection-types.js';
 export { openStore } from '../full-store/open-store.js';
 export { readLog, type ReadLogOptions } from '../full-store/read-log-batches.js';
 export { openReplica } from '../full-store/replication/open-replica.js';
@@ -147,9 +147,9 @@ export type {
   Unchanged,
   WritableEventStream,
 } from '../txn/transaction-types.js';
-export type { Parked } from '../features/projections/build/parked-batches.js';
+export type { Parked } from '../features/derived-tables/build/parked-batches.js';
 export type { ProjectedStore, ProjectOptions, ReadableStore } from '../full-store/types/readable-store.js';
-export type { Rebuilding, RebuildOptions, Rebuilt } from '../features/projections/rebuild-types.js';
+export type { Rebuilding, RebuildOptions, Rebuilt } from '../features/derived-tables/rebuild-types.js';
 export type { Delivery, StoreEffects } from '../features/effects/control-types.js';
 export type { EffectStats } from '../features/effects/outbox-reader.js';
 export type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';

@@ -7,4 +7,4 @@ export type { FollowedLog } from '../log/byte-log.js';
 export type { LogRepair, RepairOptions } from '../log/file/repair/repair.js';
 export type { FileReport } from '../log/file/repair/file-report.js';
 export type { LogReport } from '../log/file/repair/verify.js';
-export type { IndexReport } from '../log/file/indexes/verify-indexes.js';
+export type { IndexReport } from '../log/file/segment-indexes/verify-indexes.js';

@@ -12,8 +12,8 @@ export type { ConditionData, QueryData, SelectionData, ValueData } from '../quer
 export type { Operators, Param } from '../query/language/option-types.js';
 export type { StatedRelation, StatedRelations } from '../query/language/schema-types.js';
 export type { QueryLimits } from '../query/language/to-data.js';
-export { changesOf } from '../query/live/changes-of.js';
-export { applyChanges, type ResultChanges, type ResultRow } from '../query/live/result-changes.js';
+export { changesOf } from '../query/incremental/changes-of.js';
+export { applyChanges, type ResultChanges, type ResultRow } from '../query/incremental/result-changes.js';
 
 // For other query languages, such as SQL, and for programs that rewrite queries, such as a server with access rules.
 export { createQuery, selectionOf } from '../query/query.js';

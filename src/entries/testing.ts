@@ -6,8 +6,8 @@ export {
   type Thrown,
 } from '../testing/decider-specification.js';
 export { fsmContract, type Check, type FsmContractOptions } from '../testing/fsm-contract.js';
-export { byteLogContract, type ByteLogContractOptions } from '../testing/log/byte-log-contract.js';
-export type { LogPlace, SecondWriter } from '../testing/log/log-check.js';
+export { byteLogContract, type ByteLogContractOptions } from '../testing/log-contract/byte-log-contract.js';
+export type { LogPlace, SecondWriter } from '../testing/log-contract/log-check.js';
 export type { OtherProcess } from '../testing/other-process.js';
 export {
   linearizable,

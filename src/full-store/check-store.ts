@@ -1,7 +1,7 @@
 import { equalPlain } from '../codecs/values/equality.js';
 import { checkEngine } from '../features/consistency/check-engine.js';
 import { streamIndexOf } from '../features/events/stream-index.js';
-import { checkProjection } from '../features/projections/check-projection.js';
+import { checkProjection } from '../features/derived-tables/check-projection.js';
 import { assert } from '../platform/assert.js';
 import { loadBatch } from '../projections/tables/apply-batch.js';
 import { Engine } from '../projections/tables/engine.js';

@@ -9,8 +9,8 @@ import { addEvents, type EventParts } from '../features/events/events-feature.js
 import { StreamIndex } from '../features/events/stream-index.js';
 import { addExpiry, type ExpiryParts } from '../features/expiry/expiry-feature.js';
 import { addPastStates } from '../features/past-states/past-states-feature.js';
-import type { ProjectionGaps } from '../features/projections/build/projection-gaps.js';
-import { addProjections } from '../features/projections/projections-feature.js';
+import type { ProjectionGaps } from '../features/derived-tables/build/projection-gaps.js';
+import { addProjections } from '../features/derived-tables/projections-feature.js';
 import { addQuotas } from '../features/quotas/quotas-feature.js';
 import { addReferences } from '../features/references/references-feature.js';
 import { WriteMetrics } from '../features/statistics/write-metrics.js';

@@ -18,8 +18,8 @@ import { checkExpiringTables, expiringNames } from '../features/expiry/check-exp
 import { expirySettings, type ExpirySettings } from '../features/expiry/expiry-feature.js';
 import { withExpiryIndex } from '../features/expiry/expiry-index.js';
 import { historySettings } from '../features/past-states/past-states-feature.js';
-import { resolveProjections } from '../features/projections/definition/projection-dependencies.js';
-import { purityCheckInterval, type ProjectionSettings } from '../features/projections/projections-feature.js';
+import { resolveProjections } from '../features/derived-tables/definition/projection-dependencies.js';
+import { purityCheckInterval, type ProjectionSettings } from '../features/derived-tables/projections-feature.js';
 import { quotaSettings, type QuotaSettings } from '../features/quotas/quotas-feature.js';
 import { withMeasuredRows } from '../features/quotas/quotas.js';
 import { TableLinker } from '../features/references/link-table.js';
@@ -39,7 +39,7 @@ import {
 } from '../store/store-settings.js';
 import type { StoreOptions } from './types/options.js';
 import { currentSchema } from '../codecs/evolution/current-schema.js';
-import { Releases } from '../codecs/history/releases.js';
+import { Releases } from '../codecs/schema-history/releases.js';
 
 /** The checked options of a store with all features, with defaults filled in. */
 export interface FullSettings

@@ -11,7 +11,7 @@ import type { Position } from '../log/position.js';
 import type { NamedConsumers, NamedFollowOptions } from '../features/consumers/named-consumers.js';
 import { firstInLog } from '../features/past-states/first-in-log.js';
 import type { Condition } from '../features/past-states/first-where.js';
-import type { View } from '../projections/queries/view-types.js';
+import type { View } from '../projections/views/view-types.js';
 import type { Outcome } from '../store/store-types.js';
 import { WritableStore, type WritableStoreParts } from './writable-store.js';
 import type { DurableWriter } from './writers/durable-writer.js';

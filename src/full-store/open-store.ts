@@ -10,7 +10,7 @@ import type { ReadableStore } from './types/readable-store.js';
 import { SyncWriter } from './writers/sync-writer.js';
 import { checkPlan, openLog, settingsWith } from './open-log.js';
 import { readOnlyStore, durableStore } from './compose-store.js';
-import type { Projection, TablesOf } from '../features/projections/definition/projection-types.js';
+import type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
 import { followLog } from './replication/log-follower.js';
 import { initializeLog } from './recovery/initialize-log.js';
 import type { AnyStore, DurableStore, SyncStore } from './types/writable-store.js';

@@ -5,7 +5,7 @@ import type { Batch } from '../log/batch.js';
 import { onAbort, type Abort } from '../platform/abort.js';
 import { invalidDefinition as invalid } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
-import type { Projection, TablesOf } from '../features/projections/definition/projection-types.js';
+import type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
 import { limitOrDefault } from '../store/store-settings.js';
 import { checkPlan, settingsWith } from './open-log.js';
 import { reopenErasedLog } from './replication/reopen-erased-log.js';

@@ -12,13 +12,13 @@ import type { AnyBatch } from '../log/batch.js';
 import { platform } from '../platform/platform.js';
 import { FOREIGN_ERASURE } from '../features/erasure/erasure-plan.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
-import { rebuildOutdated } from '../features/projections/build/offline-build.js';
+import { rebuildOutdated } from '../features/derived-tables/build/offline-build.js';
 import type { FullParts } from './full-parts.js';
 import type { RestoreOptions } from './types/options.js';
 import { streamPrefixesIn, withoutUnknownProjections } from '../txn/metadata/reserved-sequences.js';
-import { DependencyRecord } from '../features/projections/build/dependency-record.js';
-import { refuseOutdated } from '../features/projections/build/projection-versions.js';
-import { adoptProjections } from '../features/projections/build/stored-projections.js';
+import { DependencyRecord } from '../features/derived-tables/build/dependency-record.js';
+import { refuseOutdated } from '../features/derived-tables/build/projection-versions.js';
+import { adoptProjections } from '../features/derived-tables/build/stored-projections.js';
 import { approximateBytes } from '../features/encoding/stored-batches.js';
 
 /** A snapshot that is being restored into a store. */

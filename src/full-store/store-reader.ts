@@ -3,7 +3,7 @@ import type { Tables } from '../codecs/definitions/table-types.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import { openStream, scanStream } from '../features/events/stream-methods.js';
 import type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
-import type { Projection } from '../features/projections/definition/projection-types.js';
+import type { Projection } from '../features/derived-tables/definition/projection-types.js';
 import { readStateHash } from '../features/state-hashes/read-state-hash.js';
 import type { EventStream } from '../log/event-stream-types.js';
 import { OffsetWaiters } from '../log/streams/offset-waiters.js';
@@ -14,7 +14,7 @@ import type { AnyHandler, Consumption } from '../features/consumers/consumer.js'
 import { offsetOf, type Position } from '../log/position.js';
 import { SYNC, type Pacer } from '../platform/pacer.js';
 import { runStepsNow, type Steps } from '../platform/steps.js';
-import type { View } from '../projections/queries/view-types.js';
+import type { View } from '../projections/views/view-types.js';
 import { takeSnapshot, type Snapshot } from '../features/snapshots/snapshot.js';
 import { CoreReader } from '../store/core-reader.js';
 import type { HistoryRange, RowChange } from '../store/store-types.js';

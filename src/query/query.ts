@@ -6,8 +6,8 @@ import { Run } from './engine/run.js';
 import { compileResult, compileRows } from './engine/selection.js';
 import { cursorAfter, readCursor } from './language/cursor.js';
 import { invalidQuery } from './language/errors.js';
-import { liveMembers } from './live/live-maintainer.js';
-import { resultObserver } from './live/observers.js';
+import { liveMembers } from './incremental/live-maintainer.js';
+import { resultObserver } from './incremental/observers.js';
 import type { QueryData } from './query-data.js';
 
 /** One page of the result of a query. The last page has no `next`. */

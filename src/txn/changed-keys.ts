@@ -4,7 +4,7 @@ import type { Log } from '../log/log.js';
 import { platform } from '../platform/platform.js';
 import { isStackFull } from '../platform/stack-guard.js';
 import type { TableIndex } from '../projections/indexes/table-index.js';
-import type { Read } from '../projections/queries/read-set.js';
+import type { Read } from '../projections/views/read-set.js';
 import type { Committer } from './commit/committer.js';
 
 /** The numbers of batches in a block, largest first. A block begins after a multiple of its size. */

@@ -1,9 +1,9 @@
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { stackFull } from '../platform/stack-guard.js';
 import type { AnyEvent, Meta } from '../log/batch.js';
-import { INSPECT } from '../projections/queries/summary.js';
+import { INSPECT } from '../projections/views/summary.js';
 import type { Engine } from '../projections/tables/engine.js';
-import { tablesSummary, UntypedTableReader } from '../projections/queries/table-reader.js';
+import { tablesSummary, UntypedTableReader } from '../projections/views/table-reader.js';
 import { RESERVED_PREFIX } from './metadata/reserved-sequences.js';
 import { seededRandom } from './seeded-random.js';
 import type { BatchEvents, TransactionHooks } from './transaction-hooks.js';

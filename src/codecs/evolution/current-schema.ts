@@ -5,9 +5,9 @@ import type { Normalize } from '../values/validate-and-copy.js';
 import type { RowSchema, TableSchema } from '../schema/store-schema.js';
 import type { TableDefinition } from '../definitions/table.js';
 import type { RowOf, Tables } from '../definitions/table-types.js';
-import type { Drop } from '../history/drop-names.js';
-import { notesOf } from '../history/field-notes.js';
-import type { Releases } from '../history/releases.js';
+import type { Drop } from '../schema-history/drop-names.js';
+import { notesOf } from '../schema-history/field-notes.js';
+import type { Releases } from '../schema-history/releases.js';
 import type { TablesWithUnknownFields } from './unknown-fields.js';
 import { checkMigrationSteps, type MigrationStep } from './migration-steps.js';
 

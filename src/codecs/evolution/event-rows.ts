@@ -1,7 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { Row } from '../definitions/index-definition.js';
-import { PlacedDefinition } from '../history/placed-definition.js';
-import { findIdentity, nameOfId, numberedId } from '../history/schema-history.js';
+import { PlacedDefinition } from '../schema-history/placed-definition.js';
+import { findIdentity, nameOfId, numberedId } from '../schema-history/schema-history.js';
 import type { CurrentRowSchema } from './current-schema.js';
 import type { ConvertedRow } from './from-ids.js';
 import type { EventOrigin } from './migration-steps.js';

@@ -1,9 +1,9 @@
 import { show } from '../../platform/errors.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
-import type { PlacedDefinition } from '../history/placed-definition.js';
-import type { Position } from '../history/position.js';
-import { findIdentity, type Identity } from '../history/schema-history.js';
+import type { PlacedDefinition } from '../schema-history/placed-definition.js';
+import type { Position } from '../schema-history/position.js';
+import { findIdentity, type Identity } from '../schema-history/schema-history.js';
 import { dereference } from '../shapes/named-shapes.js';
 import type { FieldShape, RecordShape, Shape, UnionShape } from '../shapes/shape.js';
 import { matchesShape } from '../shapes/union-branch.js';

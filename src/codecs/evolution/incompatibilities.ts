@@ -1,6 +1,6 @@
 import { MemoirError } from '../../platform/errors.js';
-import type { PlacedDefinition } from '../history/placed-definition.js';
-import type { Position } from '../history/position.js';
+import type { PlacedDefinition } from '../schema-history/placed-definition.js';
+import type { Position } from '../schema-history/position.js';
 import type { RowSchema, TableSchema } from '../schema/store-schema.js';
 import type { CurrentRowSchema, CurrentTableSchema } from './current-schema.js';
 import type { SchemaMapping } from './schema-mapping.js';

@@ -1,4 +1,4 @@
-import type { PlacedDefinition } from '../history/placed-definition.js';
+import type { PlacedDefinition } from '../schema-history/placed-definition.js';
 import { isSameShape } from './schema-resolution.js';
 
 /** True if rows of one definition are rows of the other as they are. */

@@ -1,7 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
-import type { PlacedDefinition } from '../history/placed-definition.js';
+import type { PlacedDefinition } from '../schema-history/placed-definition.js';
 import type { CurrentRowSchema } from './current-schema.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
 import { migrator } from './migrator.js';

@@ -1,5 +1,5 @@
-import { addRelease, inferHistory } from '../history/add-release.js';
-import { PlacedDefinition, rootIdentityOf, rootIdOf } from '../history/placed-definition.js';
+import { addRelease, inferHistory } from '../schema-history/add-release.js';
+import { PlacedDefinition, rootIdentityOf, rootIdOf } from '../schema-history/placed-definition.js';
 import {
   findIdentity,
   hasName,
@@ -9,7 +9,7 @@ import {
   type RootIdentity,
   type SchemaHistory,
   type SchemaRecord,
-} from '../history/schema-history.js';
+} from '../schema-history/schema-history.js';
 import type { RowSchema, StoreSchema, TableSchema } from '../schema/store-schema.js';
 import type { CurrentRowSchema, CurrentSchema, CurrentTableSchema } from './current-schema.js';
 

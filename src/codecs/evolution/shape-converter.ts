@@ -1,6 +1,6 @@
 import type { Row } from '../definitions/index-definition.js';
-import { addRelease, inferHistory } from '../history/add-release.js';
-import { PlacedDefinition } from '../history/placed-definition.js';
+import { addRelease, inferHistory } from '../schema-history/add-release.js';
+import { PlacedDefinition } from '../schema-history/placed-definition.js';
 import type { RowReader } from '../schema/byte-codec.js';
 import type { Shape } from '../shapes/shape.js';
 import { fromIds } from './from-ids.js';

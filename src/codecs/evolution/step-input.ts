@@ -1,6 +1,6 @@
-import { PlacedDefinition } from '../history/placed-definition.js';
-import { Position } from '../history/position.js';
-import { findIdentity, nameOfId, type SchemaHistory } from '../history/schema-history.js';
+import { PlacedDefinition } from '../schema-history/placed-definition.js';
+import { Position } from '../schema-history/position.js';
+import { findIdentity, nameOfId, type SchemaHistory } from '../schema-history/schema-history.js';
 import { cloneData, getOwn } from '../values/plain-data.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
 import { isUnchanged } from './is-unchanged.js';

@@ -1,6 +1,6 @@
 import type { Row } from '../definitions/index-definition.js';
-import type { PlacedDefinition } from '../history/placed-definition.js';
-import type { Position } from '../history/position.js';
+import type { PlacedDefinition } from '../schema-history/placed-definition.js';
+import type { Position } from '../schema-history/position.js';
 import { dereference } from '../shapes/named-shapes.js';
 import type { RecordShape, Shape } from '../shapes/shape.js';
 import { matchesShape } from '../shapes/union-branch.js';

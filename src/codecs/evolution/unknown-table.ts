@@ -1,6 +1,6 @@
 import type { Row } from '../definitions/index-definition.js';
-import { PlacedDefinition } from '../history/placed-definition.js';
-import type { Ids } from '../history/schema-history.js';
+import { PlacedDefinition } from '../schema-history/placed-definition.js';
+import type { Ids } from '../schema-history/schema-history.js';
 import type { TableSchema } from '../schema/store-schema.js';
 import type { RecordShape } from '../shapes/shape.js';
 import { fromIds } from './from-ids.js';

@@ -1,5 +1,5 @@
 import { ValueError } from '../bytes/value-error.js';
-import type { SchemaRecord } from '../history/schema-history.js';
+import type { SchemaRecord } from '../schema-history/schema-history.js';
 import { isPlainObject } from '../values/plain-data.js';
 import { avroName } from '../shapes/avro-names.js';
 import { shapeToJson } from '../shapes/shape-json.js';

@@ -1,7 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyEvent } from '../../log/batch.js';
-import { INSPECT } from '../../projections/queries/summary.js';
-import { tablesSummary, type UntypedTableReader } from '../../projections/queries/table-reader.js';
+import { INSPECT } from '../../projections/views/summary.js';
+import { tablesSummary, type UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
 
 /** What the body of `transactAsync` can use of its transaction. */

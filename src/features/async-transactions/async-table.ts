@@ -1,10 +1,10 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, isKeyPart, type Key } from '../../codecs/keys/key.js';
 import { prefixInterval } from '../../codecs/keys/key-range.js';
-import type { Explanation } from '../../projections/queries/explain.js';
-import { ScanIterator, type RowIterator, type ScanPlan } from '../../projections/queries/scan-iterator.js';
-import { INSPECT } from '../../projections/queries/summary.js';
-import { scanSummary, UntypedTableReader } from '../../projections/queries/table-reader.js';
+import type { Explanation } from '../../projections/views/explain.js';
+import { ScanIterator, type RowIterator, type ScanPlan } from '../../projections/views/scan-iterator.js';
+import { INSPECT } from '../../projections/views/summary.js';
+import { scanSummary, UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { References } from '../references/references.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import { MergedIterator } from './merged-iterator.js';

@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
-import { ScanFilter } from '../../projections/queries/filter.js';
-import type { RowIterator, ScanPlan } from '../../projections/queries/scan-iterator.js';
+import { ScanFilter } from '../../projections/views/filter.js';
+import type { RowIterator, ScanPlan } from '../../projections/views/scan-iterator.js';
 
 /** Rows in the order of an index, of which some are left out. */
 class Source {

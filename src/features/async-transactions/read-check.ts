@@ -1,8 +1,8 @@
 import { show } from '../../platform/errors.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
-import { ConflictCheck } from '../../projections/queries/live/conflict-check.js';
-import type { ReadSet } from '../../projections/queries/read-set.js';
+import { ConflictCheck } from '../../projections/views/live/conflict-check.js';
+import type { ReadSet } from '../../projections/views/read-set.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import type { ChangedKeys } from '../../txn/changed-keys.js';
 import type { Committer } from '../../txn/commit/committer.js';

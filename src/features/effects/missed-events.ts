@@ -1,5 +1,5 @@
-import { rootIdentityOf, rootIdOf } from '../../codecs/history/placed-definition.js';
-import type { SchemaRecord } from '../../codecs/history/schema-history.js';
+import { rootIdentityOf, rootIdOf } from '../../codecs/schema-history/placed-definition.js';
+import type { SchemaRecord } from '../../codecs/schema-history/schema-history.js';
 import type { AnyEvent } from '../../log/batch.js';
 import { missedSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';

@@ -1,6 +1,6 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
-import type { UntypedTableReader } from '../../projections/queries/table-reader.js';
+import type { UntypedTableReader } from '../../projections/views/table-reader.js';
 import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
 import { EFFECTS_TABLE, type DeliveryRow } from './outbox-tables.js';
 import type { Delivery, StoreEffects } from './control-types.js';

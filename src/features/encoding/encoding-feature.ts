@@ -6,8 +6,8 @@ import {
   type StoreDefinitions,
 } from '../../codecs/evolution/current-schema.js';
 import { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.js';
-import type { Drop } from '../../codecs/history/drop-names.js';
-import type { Releases } from '../../codecs/history/releases.js';
+import type { Drop } from '../../codecs/schema-history/drop-names.js';
+import type { Releases } from '../../codecs/schema-history/releases.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { isObject } from '../../codecs/values/codec.js';
@@ -28,9 +28,9 @@ import { UnknownTables } from './unknown-tables.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { SkippedEvents } from './skipped-events.js';
 import type { TableHistory } from '../../codecs/definitions/table-history.js';
-import { addRelease } from '../../codecs/history/add-release.js';
-import { emptyHistory, type SchemaRecord } from '../../codecs/history/schema-history.js';
-import { tableHistory } from '../../codecs/history/table-history.js';
+import { addRelease } from '../../codecs/schema-history/add-release.js';
+import { emptyHistory, type SchemaRecord } from '../../codecs/schema-history/schema-history.js';
+import { tableHistory } from '../../codecs/schema-history/table-history.js';
 
 /** How rows become bytes, and how rows of other definitions are read. */
 export interface EncodingSettings extends StoreDefinitions {

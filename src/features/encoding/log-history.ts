@@ -1,7 +1,7 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { readHead } from '../../codecs/bytes/avro-container.js';
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
-import type { Releases } from '../../codecs/history/releases.js';
+import type { Releases } from '../../codecs/schema-history/releases.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { ByteLog, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { schemaInNotes } from '../../log/format/schema-notes.js';

@@ -1,6 +1,6 @@
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import type { Position } from '../../codecs/history/position.js';
+import type { Position } from '../../codecs/schema-history/position.js';
 import { schemaInNotes } from '../../log/format/schema-notes.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import { tupleOf } from '../../log/batch.js';

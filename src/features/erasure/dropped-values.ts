@@ -1,8 +1,8 @@
 // Old files keep the values of dropped tables and fields. Their names may be defined again, as other identities.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import type { PlacedDefinition } from '../../codecs/history/placed-definition.js';
-import { hasName, nameOfId, type Identity } from '../../codecs/history/schema-history.js';
+import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import { hasName, nameOfId, type Identity } from '../../codecs/schema-history/schema-history.js';
 import { fromEnumValue } from '../../codecs/shapes/enum-value.js';
 import { dereference, type NamedShapes } from '../../codecs/shapes/named-shapes.js';
 import type { Shape } from '../../codecs/shapes/shape.js';

@@ -1,10 +1,10 @@
 import type { Erasures } from '../../log/erasures.js';
 import { MemoirError } from '../../platform/errors.js';
-import { tablesOf } from '../../projections/queries/read-set.js';
+import { tablesOf } from '../../projections/views/read-set.js';
 import type { StoreParts } from '../../store/store-parts.js';
 import { erasureConflict } from '../../txn/metadata/erases.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
-import type { ProjectionParts } from '../projections/projections-feature.js';
+import type { ProjectionParts } from '../derived-tables/projections-feature.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
 import type { StoreErasure } from './erasure-plan.js';

@@ -1,5 +1,5 @@
 import type { AnyBatch } from '../../log/batch.js';
-import type { ProjectionDefinition } from '../projections/definition/projection.js';
+import type { ProjectionDefinition } from '../derived-tables/definition/projection.js';
 import type { ErasureDoubt } from './erasure-types.js';
 import { rowId } from './erasure-plan.js';
 

@@ -1,6 +1,6 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { ProjectionDefinition } from '../projections/definition/projection.js';
+import type { ProjectionDefinition } from '../derived-tables/definition/projection.js';
 import { applyChange } from '../../projections/tables/apply-batch.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';

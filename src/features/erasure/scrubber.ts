@@ -3,7 +3,7 @@ import { equalPlain } from '../../codecs/values/equality.js';
 import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../../log/batch.js';
 import { SESSION_TABLES } from '../../protocol/session-table-names.js';
-import type { ProjectionDefinition } from '../projections/definition/projection.js';
+import type { ProjectionDefinition } from '../derived-tables/definition/projection.js';
 import { erasesOf } from '../../txn/metadata/erases.js';
 import { byteSearch, EVERYTHING, rowSearch, type ByteSearch } from './byte-search.js';
 import type { ReplacementCheck } from './check-replacements.js';

@@ -1,13 +1,13 @@
 import { isSameKey, typeFaults } from '../../codecs/evolution/incompatibilities.js';
-import { PlacedDefinition, rootIdentityOf } from '../../codecs/history/placed-definition.js';
-import type { Position } from '../../codecs/history/position.js';
+import { PlacedDefinition, rootIdentityOf } from '../../codecs/schema-history/placed-definition.js';
+import type { Position } from '../../codecs/schema-history/position.js';
 import type {
   Identity,
   Kind,
   RecordedVersion,
   RootIdentity,
   SchemaHistory,
-} from '../../codecs/history/schema-history.js';
+} from '../../codecs/schema-history/schema-history.js';
 import type { RowSchema, StoreSchema, TableSchema } from '../../codecs/schema/store-schema.js';
 import { joinFields } from '../../codecs/shapes/join-fields.js';
 import type { FieldShape, RecordShape } from '../../codecs/shapes/shape.js';

@@ -1,5 +1,5 @@
-import type { Releases } from '../../codecs/history/releases.js';
-import { findIdentity } from '../../codecs/history/schema-history.js';
+import type { Releases } from '../../codecs/schema-history/releases.js';
+import { findIdentity } from '../../codecs/schema-history/schema-history.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { SkippedEvents } from '../encoding/skipped-events.js';
 

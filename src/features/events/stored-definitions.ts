@@ -14,9 +14,9 @@ import { plainTable } from '../../codecs/definitions/table.js';
 import type { Table, Tables } from '../../codecs/definitions/table-types.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { UNKNOWN_FIELD } from '../../codecs/evolution/unknown-fields.js';
-import { inferHistory } from '../../codecs/history/add-release.js';
-import { recordFromJson } from '../../codecs/history/history-json.js';
-import type { Kind } from '../../codecs/history/schema-history.js';
+import { inferHistory } from '../../codecs/schema-history/add-release.js';
+import { recordFromJson } from '../../codecs/schema-history/history-json.js';
+import type { Kind } from '../../codecs/schema-history/schema-history.js';
 import { fittingDefinition, needsProgramError, type RecordedDefinition } from './recorded-definitions.js';
 
 /** Definitions that were read from files, to pass to `openStore` with `readOnly: true`. */

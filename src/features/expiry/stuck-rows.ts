@@ -4,8 +4,8 @@ import type { Key } from '../../codecs/keys/key.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
-import { ReadSet } from '../../projections/queries/read-set.js';
-import type { ScanIterator, ScanPlan } from '../../projections/queries/scan-iterator.js';
+import { ReadSet } from '../../projections/views/read-set.js';
+import type { ScanIterator, ScanPlan } from '../../projections/views/scan-iterator.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 
 /** A row that has expired, but whose deletion was refused. */

@@ -8,7 +8,7 @@ import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import type { Log } from '../../log/log.js';
 import type { Listener } from '../../log/memory/feed.js';
 import type { Scheduler } from '../../platform/time-slices.js';
-import { PinnedView } from '../../projections/queries/view.js';
+import { PinnedView } from '../../projections/views/view.js';
 import { Snapshot } from '../snapshots/snapshot.js';
 import { UnknownTables } from '../encoding/unknown-tables.js';
 import type { Engine } from '../../projections/tables/engine.js';

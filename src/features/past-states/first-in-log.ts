@@ -2,7 +2,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import { lineageChangedError } from '../../log/position.js';
 import { platform } from '../../platform/platform.js';
 import { SLICE_MS, TimeSlice } from '../../platform/time-slices.js';
-import type { PinnedState } from '../../projections/queries/view.js';
+import type { PinnedState } from '../../projections/views/view.js';
 import { applyBatch } from '../../projections/tables/apply-batch.js';
 import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';

@@ -7,8 +7,8 @@ import type { Pacer } from '../../platform/pacer.js';
 import type { Steps } from '../../platform/steps.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { StateCursor } from './state-cursor.js';
-import { ConflictCheck } from '../../projections/queries/live/conflict-check.js';
-import type { PinnedState } from '../../projections/queries/view.js';
+import { ConflictCheck } from '../../projections/views/live/conflict-check.js';
+import type { PinnedState } from '../../projections/views/view.js';
 
 /** A function of a view. Any truthy result counts, as in `Array.prototype.find`. */
 export type Condition = (view: never) => unknown;

@@ -2,7 +2,7 @@ import type { BatchReader } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Steps } from '../../platform/steps.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
-import type { PinnedState } from '../../projections/queries/view.js';
+import type { PinnedState } from '../../projections/views/view.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import { applyBatch, revertBatch } from '../../projections/tables/apply-batch.js';
 

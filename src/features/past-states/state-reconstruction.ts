@@ -5,7 +5,7 @@ import { SYNC, type Pacer } from '../../platform/pacer.js';
 import { runStepsNow, type Steps } from '../../platform/steps.js';
 import { readableAt, type IndexRegistry } from '../../projections/indexes/index-registry.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
-import type { PinnedState } from '../../projections/queries/view.js';
+import type { PinnedState } from '../../projections/views/view.js';
 import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';

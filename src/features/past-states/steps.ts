@@ -9,7 +9,7 @@ import { SYNC, type Pacer } from '../../platform/pacer.js';
 import { runStepsNow, type Steps } from '../../platform/steps.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { StateCursor } from './state-cursor.js';
-import type { ViewFacade } from '../../projections/queries/view.js';
+import type { ViewFacade } from '../../projections/views/view.js';
 import { SlicedRead } from './sliced-read.js';
 
 /** `Step` without the types of the tables. */

@@ -1,5 +1,5 @@
-import type { PlacedDefinition } from '../../codecs/history/placed-definition.js';
-import type { Position } from '../../codecs/history/position.js';
+import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import type { Position } from '../../codecs/schema-history/position.js';
 import { dereference } from '../../codecs/shapes/named-shapes.js';
 
 interface BranchField {

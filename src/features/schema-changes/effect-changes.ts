@@ -1,4 +1,4 @@
-import { findIdentity, type SchemaRecord } from '../../codecs/history/schema-history.js';
+import { findIdentity, type SchemaRecord } from '../../codecs/schema-history/schema-history.js';
 import { changeOf, type ReleaseChange } from './release-changes.js';
 
 const WAITS = 'its deliveries wait for the newer release';

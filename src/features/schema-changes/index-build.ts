@@ -3,7 +3,7 @@ import type { IndexDefinition, Row } from '../../codecs/definitions/index-defini
 import type { Key } from '../../codecs/keys/key.js';
 import { prefixInterval } from '../../codecs/keys/key-range.js';
 import type { ChunkedArray } from '../../projections/indexes/chunked-array.js';
-import type { AnyIndexHistory } from '../../projections/indexes/history/index-history.js';
+import type { AnyIndexHistory } from '../../projections/indexes/removed-entries/index-history.js';
 import type { EntryPosition } from '../../projections/indexes/tree/leaf-storage.js';
 import type { OrderedTree } from '../../projections/indexes/tree/ordered-tree.js';
 import type { TableIndex, UnfinishedIndex, UniqueConflict } from '../../projections/indexes/table-index.js';

@@ -1,7 +1,7 @@
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import { notesOf } from '../../codecs/history/field-notes.js';
-import type { Position } from '../../codecs/history/position.js';
-import { findNamed, hasName, type Identity, type SchemaHistory } from '../../codecs/history/schema-history.js';
+import { notesOf } from '../../codecs/schema-history/field-notes.js';
+import type { Position } from '../../codecs/schema-history/position.js';
+import { findNamed, hasName, type Identity, type SchemaHistory } from '../../codecs/schema-history/schema-history.js';
 
 /**
  * The aliases and the names in `drop` that may not do what they are meant to.

@@ -1,11 +1,11 @@
 import type { CurrentRowSchema, CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
 import { EVENTS_TABLE } from '../../codecs/evolution/event-rows.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import { definedPart } from '../../codecs/history/digests.js';
-import { notesOf } from '../../codecs/history/field-notes.js';
-import type { PlacedDefinition } from '../../codecs/history/placed-definition.js';
-import type { Position } from '../../codecs/history/position.js';
-import type { Identity, Kind } from '../../codecs/history/schema-history.js';
+import { definedPart } from '../../codecs/schema-history/digests.js';
+import { notesOf } from '../../codecs/schema-history/field-notes.js';
+import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import type { Position } from '../../codecs/schema-history/position.js';
+import type { Identity, Kind } from '../../codecs/schema-history/schema-history.js';
 import type { RowSchema } from '../../codecs/schema/store-schema.js';
 import { fromEnumValue } from '../../codecs/shapes/enum-value.js';
 import { dereference } from '../../codecs/shapes/named-shapes.js';

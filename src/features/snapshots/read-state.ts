@@ -12,7 +12,7 @@ import { Engine } from '../../projections/tables/engine.js';
 import { logReadOptions, readBatches } from '../encoding/stored-batches.js';
 import { loadNewestSnapshot } from './newest-snapshot.js';
 import type { LoadedState } from './snapshot-loader.js';
-import type { Releases } from '../../codecs/history/releases.js';
+import type { Releases } from '../../codecs/schema-history/releases.js';
 import { loadHistory } from '../encoding/log-history.js';
 
 export interface ReplacementState extends Pick<LoadedState, 'engine' | 'at'>, MetadataStart {

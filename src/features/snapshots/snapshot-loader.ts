@@ -22,7 +22,7 @@ import { Snapshot } from './snapshot.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import { UnknownTables } from '../encoding/unknown-tables.js';
 import { verifySnapshot, type ReadSnapshotOptions, type VerifiedSnapshotFile } from './verified-snapshot.js';
-import { PinnedView } from '../../projections/queries/view.js';
+import { PinnedView } from '../../projections/views/view.js';
 
 type Row = Readonly<Record<string, unknown>>;
 

@@ -1,11 +1,11 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { INSPECT, sizesOf, summary } from '../../projections/queries/summary.js';
+import { INSPECT, sizesOf, summary } from '../../projections/views/summary.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { encodeSnapshot, type SnapshotState } from './snapshot-encoder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import { inSlices, SLICE_MS, type Scheduler } from '../../platform/time-slices.js';
-import type { PinnedView } from '../../projections/queries/view.js';
+import type { PinnedView } from '../../projections/views/view.js';
 
 export interface SnapshotOptions {
   /** The longest time, in ms, that the work may block the event loop; 8 by default. */

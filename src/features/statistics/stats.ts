@@ -5,7 +5,7 @@ import type { DurationStats } from '../../platform/duration-histogram.js';
 import type { Subscriber, Subscribers } from '../../log/streams/subscribers.js';
 import type { Quotas, QuotaStats } from '../quotas/quotas.js';
 import type { Engine } from '../../projections/tables/engine.js';
-import type { LiveQueries } from '../../projections/queries/live/live-queries.js';
+import type { LiveQueries } from '../../projections/views/live/live-queries.js';
 import type { Holder } from '../../projections/history/pins.js';
 import type { Retention } from '../../projections/history/retention.js';
 import type { StateReconstruction } from '../past-states/state-reconstruction.js';

@@ -1,4 +1,4 @@
-import { findIdentity } from '../../codecs/history/schema-history.js';
+import { findIdentity } from '../../codecs/schema-history/schema-history.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { BatchToUndo } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';

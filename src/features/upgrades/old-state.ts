@@ -2,7 +2,7 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
-import { PinnedView, ViewFacade } from '../../projections/queries/view.js';
+import { PinnedView, ViewFacade } from '../../projections/views/view.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { LoadedState } from '../snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';

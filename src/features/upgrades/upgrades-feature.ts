@@ -1,7 +1,7 @@
 import type { StoreParts } from '../../store/store-parts.js';
 import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
-import type { ProjectionParts } from '../projections/projections-feature.js';
+import type { ProjectionParts } from '../derived-tables/projections-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
 import type { UpgradeDefinition } from './upgrade.js';
 

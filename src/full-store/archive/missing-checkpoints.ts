@@ -6,7 +6,7 @@ import { bisect } from '../../platform/bisect.js';
 import { MemoirError } from '../../platform/errors.js';
 import { slicedPacer, type Pacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
-import { PinnedView } from '../../projections/queries/view.js';
+import { PinnedView } from '../../projections/views/view.js';
 import { Snapshot } from '../../features/snapshots/snapshot.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';

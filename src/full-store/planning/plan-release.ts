@@ -5,7 +5,7 @@ import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { forEachInSlices } from '../../features/erasure/history.js';
-import type { Projection } from '../../features/projections/definition/projection-types.js';
+import type { Projection } from '../../features/derived-tables/definition/projection-types.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
 import { effectChanges } from '../../features/schema-changes/effect-changes.js';
 import { nameWarnings } from '../../features/schema-changes/name-warnings.js';

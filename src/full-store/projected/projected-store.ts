@@ -10,18 +10,18 @@ import { hashRows } from '../../features/state-hashes/rows-hash.js';
 import { copyRows } from '../../features/snapshots/snapshot-loader.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';
-import { checkReplacement } from '../../features/projections/definition/projection-dependencies.js';
-import type { ProjectionDefinition } from '../../features/projections/definition/projection.js';
+import { checkReplacement } from '../../features/derived-tables/definition/projection-dependencies.js';
+import type { ProjectionDefinition } from '../../features/derived-tables/definition/projection.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import { checkStructures } from '../check-store.js';
 import { FollowerErasures, type Correction } from '../../features/erasure/follower-erasure.js';
 import type { FullParts } from '../full-parts.js';
 import { replaceState } from '../restore.js';
-import { refoldedBatches, type OlderBatches } from '../../features/projections/refolded-batches.js';
+import { refoldedBatches, type OlderBatches } from '../../features/derived-tables/refolded-batches.js';
 import { StoreReader } from '../store-reader.js';
 import type { ProjectedStore, ProjectOptions } from '../types/readable-store.js';
-import { checkProjection } from '../../features/projections/check-projection.js';
+import { checkProjection } from '../../features/derived-tables/check-projection.js';
 import {
   projectionMetadata,
   type Hold,
@@ -30,10 +30,10 @@ import {
   type StartState,
 } from './projection-start.js';
 import { Restart } from './restart.js';
-import type { Parked } from '../../features/projections/build/parked-batches.js';
-import { retry, foldError } from '../../features/projections/build/fold-retry.js';
-import { withParked } from '../../features/projections/build/parked-batches.js';
-import { StandaloneProjection } from '../../features/projections/build/standalone-projection.js';
+import type { Parked } from '../../features/derived-tables/build/parked-batches.js';
+import { retry, foldError } from '../../features/derived-tables/build/fold-retry.js';
+import { withParked } from '../../features/derived-tables/build/parked-batches.js';
+import { StandaloneProjection } from '../../features/derived-tables/build/standalone-projection.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import { parkedSequences } from '../../txn/metadata/reserved-sequences.js';
 

@@ -10,9 +10,9 @@ import {
   type StoredBatch,
 } from '../../features/encoding/stored-batches.js';
 import type { StoredMetadata } from '../../features/encoding/stored-metadata.js';
-import { ProjectionGaps } from '../../features/projections/build/projection-gaps.js';
-import { forgetMissingTables } from '../../features/projections/build/projection-versions.js';
-import { knownChanges } from '../../features/projections/build/stored-projections.js';
+import { ProjectionGaps } from '../../features/derived-tables/build/projection-gaps.js';
+import { forgetMissingTables } from '../../features/derived-tables/build/projection-versions.js';
+import { knownChanges } from '../../features/derived-tables/build/stored-projections.js';
 import { loadNewestSnapshot } from '../../features/snapshots/newest-snapshot.js';
 import { checkUniqueKeys } from '../../features/snapshots/read-state.js';
 import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';

@@ -2,10 +2,10 @@ import { checkOptions, invalidDefinition, MemoirError, show } from '../../platfo
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { INSPECT, summary } from '../../projections/queries/summary.js';
+import { INSPECT, summary } from '../../projections/views/summary.js';
 import type { FullParts } from '../full-parts.js';
 import { createMemoryParts } from '../memory-parts.js';
-import type { Projection, TablesOf } from '../../features/projections/definition/projection-types.js';
+import type { Projection, TablesOf } from '../../features/derived-tables/definition/projection-types.js';
 import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import { readOnlyStore } from '../compose-store.js';
 import { replaceState, SnapshotRestore } from '../restore.js';

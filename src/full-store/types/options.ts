@@ -9,7 +9,7 @@ import type { Batch } from '../../log/batch.js';
 import type { Keep } from '../../log/retention-options.js';
 import type { HistoryOptions } from '../../projections/history/retention.js';
 import type { ReadSnapshotOptions, VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
-import type { Projection } from '../../features/projections/definition/projection-types.js';
+import type { Projection } from '../../features/derived-tables/definition/projection-types.js';
 import type { Effects } from '../../features/effects/effect-types.js';
 import type { CoreOptions } from '../../store/store-options.js';
 import type { Upgrade } from '../../features/upgrades/upgrade.js';

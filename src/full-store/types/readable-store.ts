@@ -1,7 +1,7 @@
 import type { ConsumeMethod } from '../../features/consumers/consumer-types.js';
 import type { StreamMethods } from '../../features/events/stream-methods.js';
 import type { Keep } from '../../log/retention-options.js';
-import type { Projection } from '../../features/projections/definition/projection-types.js';
+import type { Projection } from '../../features/derived-tables/definition/projection-types.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { Abort } from '../../platform/abort.js';
 import type { MemoirError } from '../../platform/errors.js';
@@ -10,7 +10,7 @@ import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Policy } from '../../features/consumers/backpressure.js';
 import type { Position } from '../../log/position.js';
 import type { Snapshot } from '../../features/snapshots/snapshot.js';
-import type { Parked } from '../../features/projections/build/parked-batches.js';
+import type { Parked } from '../../features/derived-tables/build/parked-batches.js';
 import type { StoreStats } from '../../features/statistics/stats.js';
 import type { PastMethods } from '../../features/past-states/past-types.js';
 import type { CoreReadableStore } from '../../store/store-types.js';

@@ -4,12 +4,12 @@ import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Block, Policy } from '../../features/consumers/backpressure.js';
 import type { Position } from '../../log/position.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
-import type { View } from '../../projections/queries/view-types.js';
+import type { View } from '../../projections/views/view-types.js';
 import type { StoreEffects } from '../../features/effects/control-types.js';
 import type { CoreStore, TransactMethods, WriteMethods } from '../../store/store-types.js';
 import type { RestoreOptions } from './options.js';
 import type { ReadableStore } from './readable-store.js';
-import type { Rebuilding } from '../../features/projections/rebuild-types.js';
+import type { Rebuilding } from '../../features/derived-tables/rebuild-types.js';
 import type { AddIndexOptions } from '../../features/schema-changes/schema-changes.js';
 import type {
   NewName,

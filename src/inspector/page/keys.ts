@@ -1,6 +1,6 @@
 import { h } from './dom.js';
 import type { Part, Screen } from './screen.js';
-import type { TimeBar } from './views/time-bar.js';
+import type { TimeBar } from './screens/time-bar.js';
 
 const KEYS: readonly (readonly [string, string])[] = [
   ['← →', 'one batch back or forward'],

@@ -1,18 +1,18 @@
 import type { Bounds, Schema } from '../answers.js';
-import { ActivityView } from './views/activity-view.js';
-import { BatchPanel } from './views/batch-panel.js';
+import { ActivityView } from './screens/activity-view.js';
+import { BatchPanel } from './screens/batch-panel.js';
 import { ask, Newest } from './client.js';
 import { h } from './dom.js';
 import { showKeys, listenToKeys } from './keys.js';
-import { LogView } from './views/log-view.js';
+import { LogView } from './screens/log-view.js';
 import { Navigation } from './navigation.js';
 import { hashOf, placeIn, type Place } from './place.js';
-import { QueryView } from './views/query-view.js';
-import { RowPanel } from './views/row-panel.js';
+import { QueryView } from './screens/query-view.js';
+import { RowPanel } from './screens/row-panel.js';
 import type { Part, Screen } from './screen.js';
-import { SqlView } from './views/sql-view.js';
-import { TableView } from './views/table-view.js';
-import { TimeBar } from './views/time-bar.js';
+import { SqlView } from './screens/sql-view.js';
+import { TableView } from './screens/table-view.js';
+import { TimeBar } from './screens/time-bar.js';
 import { textNodes } from './values.js';
 
 /** The time between two updates while the program writes, in ms. */

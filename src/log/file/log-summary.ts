@@ -8,7 +8,7 @@ import { unreadableError } from './files/file-errors.js';
 import { indexesIn } from './files/file-names.js';
 import type { DiskFile } from './host/disk.js';
 import type { Host, Owner } from './host/host.js';
-import { FolderIndexes } from './indexes/folder-indexes.js';
+import { FolderIndexes } from './segment-indexes/folder-indexes.js';
 import { decodeLockRecord } from './lock/lock-record.js';
 import { isOwnerAlive } from './lock/previous-owner.js';
 import { lockNumbers, lockPath } from './lock/writer-lock.js';

@@ -2,8 +2,8 @@ import type { IndexedLog, Indexer } from '../indexed-log.js';
 import type { FileLogSettings } from './file-log-settings.js';
 import { refusedError } from './files/file-errors.js';
 import { removeObsolete } from './files/obsolete-files.js';
-import { removeIndexes } from './indexes/folder-indexes.js';
-import { IndexWriter } from './indexes/index-writer.js';
+import { removeIndexes } from './segment-indexes/folder-indexes.js';
+import { IndexWriter } from './segment-indexes/index-writer.js';
 import { markKept } from './segments/mark-kept.js';
 import type { SegmentList } from './segments/segment-list.js';
 

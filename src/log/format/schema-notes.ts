@@ -1,4 +1,4 @@
-import { recordFromJson, recordToJson } from '../../codecs/history/history-json.js';
+import { recordFromJson, recordToJson } from '../../codecs/schema-history/history-json.js';
 import { readSchema, schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';

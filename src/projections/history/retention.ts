@@ -1,7 +1,7 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Keep } from '../../log/retention-options.js';
 import type { Log } from '../../log/log.js';
-import type { PinnedState } from '../queries/view.js';
+import type { PinnedState } from '../views/view.js';
 import type { Engine } from '../tables/engine.js';
 import { BatchTimes, type BatchClocks } from './batch-times.js';
 import { Pins, type Holder, type Pin } from './pins.js';

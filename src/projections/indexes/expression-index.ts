@@ -3,7 +3,7 @@ import { compareKeys, compareParts, indexError, type Key, type IndexName } from 
 import type { EntryKeyReader } from './tree/bulk-load.js';
 import { EntryArray } from './tree/entry-array.js';
 import { UniqueKeyMap, type KeyMatcher } from './unique-key-map.js';
-import { IndexHistory } from './history/index-history.js';
+import { IndexHistory } from './removed-entries/index-history.js';
 import { hashKey } from './key-hash.js';
 import { encodePrefix } from './tree/key-prefix.js';
 import { OrderedTree } from './tree/ordered-tree.js';

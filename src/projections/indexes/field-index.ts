@@ -7,7 +7,7 @@ import type { EntryKeyReader } from './tree/bulk-load.js';
 import { EntryArray } from './tree/entry-array.js';
 import { orderByValues, type RefList } from './tree/order-by-values.js';
 import { UniqueKeyMap, type KeyMatcher } from './unique-key-map.js';
-import { IndexHistory } from './history/index-history.js';
+import { IndexHistory } from './removed-entries/index-history.js';
 import { hashFields, hashKey } from './key-hash.js';
 import { encodeFieldsPrefix } from './tree/key-prefix.js';
 import { OrderedTree } from './tree/ordered-tree.js';

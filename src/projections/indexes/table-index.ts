@@ -1,6 +1,6 @@
 import type { IndexDefinition, Row } from '../../codecs/definitions/index-definition.js';
 import type { IndexName, Key } from '../../codecs/keys/key.js';
-import type { AnyIndexHistory } from './history/index-history.js';
+import type { AnyIndexHistory } from './removed-entries/index-history.js';
 import type { OrderedTree } from './tree/ordered-tree.js';
 
 /**

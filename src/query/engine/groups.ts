@@ -1,6 +1,6 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
-import { addTo, totalOf, type Sum } from '../../projections/queries/exact-sum.js';
+import { addTo, totalOf, type Sum } from '../../projections/views/exact-sum.js';
 import type { Column, Grouping, MeasureKind } from '../checked-query.js';
 import { compileRead, type FindRows } from './read.js';
 import { compileLink, type Run } from './run.js';

@@ -1,7 +1,7 @@
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { isKeyPart, type Key, type KeyPart } from '../../codecs/keys/key.js';
-import { WITH_PRIMARY_KEY, type TableStatistics } from '../../projections/queries/statistics.js';
+import { WITH_PRIMARY_KEY, type TableStatistics } from '../../projections/views/statistics.js';
 import type { Comparison, Condition, Membership, Path } from '../checked-query.js';
 import { conjunctsOf } from './condition.js';
 import type { IndexScan, PrefixPart, Read } from './plan-types.js';

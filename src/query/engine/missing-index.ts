@@ -1,4 +1,4 @@
-import type { TableStatistics } from '../../projections/queries/statistics.js';
+import type { TableStatistics } from '../../projections/views/statistics.js';
 import { conjunctsOf } from './condition.js';
 import { fieldOf, isRequired, leavesOf } from './index-scan.js';
 import type { Plan, Read } from './plan-types.js';

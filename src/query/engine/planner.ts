@@ -1,4 +1,4 @@
-import type { TableStatistics } from '../../projections/queries/statistics.js';
+import type { TableStatistics } from '../../projections/views/statistics.js';
 import { ALWAYS, type Condition, type Link } from '../checked-query.js';
 import { conjunctsOf } from './condition.js';
 import { planScans } from './index-scan.js';

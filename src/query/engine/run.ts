@@ -1,6 +1,6 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import type { KeyPart } from '../../codecs/keys/key.js';
-import type { UntypedTableReader } from '../../projections/queries/table-reader.js';
+import type { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { Link } from '../checked-query.js';
 import { compileKey, compilePath, idOf, idOfAll } from './values.js';
 

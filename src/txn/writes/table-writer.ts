@@ -9,7 +9,7 @@ import { cloneData, isPlainObject, refuseHiddenData } from '../../codecs/values/
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import { checkOutput } from '../../codecs/standard-schema/run-schema.js';
 import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limits.js';
-import { UntypedTableReader } from '../../projections/queries/table-reader.js';
+import { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { WriteContext } from './write-context.js';
 import { deleteRows, removeRow, uniqueViolation, writeRow } from './write-row.js';

@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { ReadContext } from '../../projections/queries/read-context.js';
+import type { ReadContext } from '../../projections/views/read-context.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 

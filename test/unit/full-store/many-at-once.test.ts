@@ -6,7 +6,7 @@ import { Consumers } from '../../../src/features/consumers/consumers.js';
 import { Cancellation } from '../../../src/platform/abort.js';
 import { Pins } from '../../../src/projections/history/pins.js';
 import { Retention } from '../../../src/projections/history/retention.js';
-import { ReadRanges } from '../../../src/projections/queries/live/read-ranges.js';
+import { ReadRanges } from '../../../src/projections/views/live/read-ranges.js';
 import { TableState } from '../../../src/projections/tables/table-state.js';
 import { OwnTable } from '../../../src/features/async-transactions/own-writes.js';
 import { CommitQueue } from '../../../src/txn/commit/commit-queue.js';

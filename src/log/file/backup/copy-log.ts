@@ -5,7 +5,7 @@ import { readRange, removeIfExists, temporaryName, writeAll } from '../files/ato
 import { toMemoirError } from '../files/file-errors.js';
 import { indexesIn, segmentsIn, snapshotName } from '../files/file-names.js';
 import type { FileLogSettings } from '../file-log-settings.js';
-import { removeFaultyIndexes } from '../indexes/verify-indexes.js';
+import { removeFaultyIndexes } from '../segment-indexes/verify-indexes.js';
 import { openFileLog } from '../open-file-log.js';
 import { hasCode, listIfExists, type Disk } from '../host/disk.js';
 import { logFilesOf } from '../recovery/log-reset.js';

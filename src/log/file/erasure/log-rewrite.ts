@@ -6,7 +6,7 @@ import { offsetOfBody, readFrame, writeFrame, type Frame } from '../../format/fr
 import { removeIfExists, writeAtomically } from '../files/atomic-write.js';
 import { damagedError } from '../files/file-errors.js';
 import type { Host } from '../host/host.js';
-import { removeIndexes } from '../indexes/folder-indexes.js';
+import { removeIndexes } from '../segment-indexes/folder-indexes.js';
 import { commitReplacement, ERASED, replacementFolder, setAsideIn } from '../recovery/replacement-files.js';
 import { writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import { forEachFrame, HashChain, type EntryRef } from '../segments/hash-chain.js';

@@ -1,7 +1,7 @@
 import { MemoirError } from '../../../platform/errors.js';
 import { equalBytes, NO_DIGEST } from '../../format/frame.js';
 import { lineageAfterCrash } from '../../lineage.js';
-import { FolderIndexes } from '../indexes/folder-indexes.js';
+import { FolderIndexes } from '../segment-indexes/folder-indexes.js';
 import type { EntryRef } from '../segments/hash-chain.js';
 import { finishReset } from './log-reset.js';
 import { readShutdownMarker, writeShutdownMarker, type ShutdownMarker } from './shutdown-marker.js';

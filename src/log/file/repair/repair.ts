@@ -1,6 +1,6 @@
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
-import { removeIndexes } from '../indexes/folder-indexes.js';
-import { removeFaultyIndexes } from '../indexes/verify-indexes.js';
+import { removeIndexes } from '../segment-indexes/folder-indexes.js';
+import { removeFaultyIndexes } from '../segment-indexes/verify-indexes.js';
 import { NewerFormatError, readSegmentHeader } from '../segments/segment-header.js';
 import { correctTimes } from './correct-times.js';
 import { asideFolder, finishReplacement } from '../recovery/replacement-files.js';

@@ -1,6 +1,6 @@
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { equalBytes } from '../../format/frame.js';
-import { verifyIndexes, type IndexReport } from '../indexes/verify-indexes.js';
+import { verifyIndexes, type IndexReport } from '../segment-indexes/verify-indexes.js';
 import { logFilesOf, type LogFiles } from '../recovery/log-reset.js';
 import { readShutdownMarker } from '../recovery/shutdown-marker.js';
 import { unreadableError } from '../files/file-errors.js';

@@ -2,11 +2,11 @@ import { retainHiddenClass } from '../../../platform/v8-hidden-classes.js';
 import { compareKeys, type Key } from '../../../codecs/keys/key.js';
 import { FULL_RANGE } from '../../../codecs/keys/key-range.js';
 import { comparePrefix, PREFIX_WORDS } from '../tree/key-prefix.js';
-import { seekTarget, HistoryPartition, type SeekTarget } from '../history/history-partition.js';
+import { seekTarget, HistoryPartition, type SeekTarget } from '../removed-entries/history-partition.js';
 import { VersionedCursor, type ScanOutput } from './versioned-cursor.js';
 import type { EntryPosition } from '../tree/leaf-storage.js';
-import { EntryColumns, HistoryLeaf } from '../history/history-leaf.js';
-import { PartitionBuffer } from '../history/partition-buffer.js';
+import { EntryColumns, HistoryLeaf } from '../removed-entries/history-leaf.js';
+import { PartitionBuffer } from '../removed-entries/partition-buffer.js';
 
 /** Entries examined per step. */
 const SCAN_MAX = 256;

@@ -7,7 +7,7 @@ import { createStore, json, openStore, readSnapshot, valueCoder } from '../../..
 import { MemoryMedium } from '../../../support/memory-byte-log.js';
 import { itemOf, itemsOf, LIBRARIES, schemas, type Library } from '../../../support/schema-libraries.js';
 import { errorOf } from '../../../support/thrown-errors.js';
-import { allPositions, Position } from '../../../../src/codecs/history/position.js';
+import { allPositions, Position } from '../../../../src/codecs/schema-history/position.js';
 import type { Shape } from '../../../../src/codecs/shapes/shape.js';
 
 const rows = [0, 1, 2, 3].map(itemOf);

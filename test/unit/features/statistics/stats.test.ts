@@ -8,7 +8,7 @@ import { RetainedLog } from '../../../../src/log/retained-log.js';
 import { Subscribers } from '../../../../src/log/streams/subscribers.js';
 import { Engine } from '../../../../src/projections/tables/engine.js';
 import { Retention } from '../../../../src/projections/history/retention.js';
-import { IndexHistory } from '../../../../src/projections/indexes/history/index-history.js';
+import { IndexHistory } from '../../../../src/projections/indexes/removed-entries/index-history.js';
 import { OrderedTree } from '../../../../src/projections/indexes/tree/ordered-tree.js';
 import { CommitCounts } from '../../../../src/txn/commit/committer.js';
 import { statsOf } from '../../../../src/features/statistics/stats.js';

@@ -2,11 +2,14 @@ import { compareKeys, type Key } from '../../../../../src/codecs/keys/key.js';
 import { checkPartition } from '../../../../../src/features/consistency/check-history.js';
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { VersionedTreeCursor } from '../../../../../src/projections/indexes/cursors/versioned-tree-cursor.js';
-import { seekTarget, HistoryPartition } from '../../../../../src/projections/indexes/history/history-partition.js';
+import {
+  seekTarget,
+  HistoryPartition,
+} from '../../../../../src/projections/indexes/removed-entries/history-partition.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
 import { MergingCursor } from '../../../../../src/projections/indexes/cursors/merging-cursor.js';
 import { OrderedTree } from '../../../../../src/projections/indexes/tree/ordered-tree.js';
-import { PartitionBuffer } from '../../../../../src/projections/indexes/history/partition-buffer.js';
+import { PartitionBuffer } from '../../../../../src/projections/indexes/removed-entries/partition-buffer.js';
 import { HistoryCursor } from '../../../../../src/projections/indexes/cursors/history-cursor.js';
 import {
   boundNear,

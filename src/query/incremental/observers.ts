@@ -1,0 +1,40 @@
+import { equalPlain } from '../../codecs/values/equality.js';
+import type { SafeSink } from '../../log/streams/safe-sink.js';
+import { refusePromise } from '../../platform/promises.js';
+import type { Equality, Stamped } from '../../projections/views/live/maintainer.js';
+import type { Observer } from './live-result.js';
+import type { Item } from './operator.js';
+
+type Sink = SafeSink<Stamped<unknown>>;
+
+/** Emits each result that differs from the last one that it emitted. */
+export function resultObserver(sink: Sink, equal: Equality<never>): Observer {
+  let last: readonly unknown[] | undefined;
+  return {
+    next(result, offset) {
+      const { values } = result;
+      if (values === last) return;
+      const value = result.resultOf(values);
+      const isEqual = last !== undefined && equal(result.resultOf(last) as never, value as never);
+      refusePromise('equal', isEqual);
+      if (!isEqual || equal === equalPlain) last = values;
+      if (!isEqual) sink.next({ offset, value });
+    },
+    error: (error) => sink.error(error),
+  };
+}
+
+/** Emits how each result differs from the one before. The first one is compared with an empty list. */
+export function changesObserver(sink: Sink): Observer {
+  let last: readonly Item[] | undefined;
+  return {
+    next(result, offset) {
+      if (result.items === last) return;
+      const isFirst = last === undefined;
+      const value = result.changesSince(last ?? []);
+      last = result.items;
+      if (isFirst || Object.values(value).some(({ length }) => length > 0)) sink.next({ offset, value });
+    },
+    error: (error) => sink.error(error),
+  };
+}

@@ -1,0 +1,18 @@
+import { describe, expect, it } from 'vitest';
+
+import { insertSorted, removeSorted } from '../../../../src/query/incremental/sorted.js';
+
+const ascending = (a: number, b: number) => a - b;
+
+describe('a long sorted list', () => {
+  it.each([3, 150])('takes and loses %i items with few comparisons', (count) => {
+    const list = Array.from({ length: 10_000 }, (_, i) => 2 * i);
+    const items = [20_001, ...Array.from({ length: count - 1 }, (_, i) => ((i * 7919) % 10_000) * 2 - 1)];
+    let comparisons = 0;
+    const compare = (a: number, b: number) => (comparisons++, a - b);
+    const longer = insertSorted([...list], items, compare);
+    expect(longer.join()).toBe([...list, ...items].sort(ascending).join());
+    expect(removeSorted(longer, items, compare).join()).toBe(list.join());
+    expect(comparisons).toBeLessThan(40 * count);
+  });
+});
