@@ -11,7 +11,7 @@ const root = import.meta.dirname;
 /** How many times the usual number of runs each property gets: `MEMOIR_RUNS=1000` is ten times 100. */
 const effort = Math.max(1, Number(process.env['MEMOIR_RUNS'] ?? 100) / 100);
 
-/** Whether each property test has the same seed every time: see test/support/runs.ts. */
+/** Whether each property test has the same seed every time: see test/support/setup/runs.ts. */
 const hasUsualSeed = (process.env['MEMOIR_RUNS'] ?? process.env['MEMOIR_SEED']) === undefined;
 
 /** Test files that take seconds, or count timers. `npm run test:slow` runs each with a fresh process state. */
@@ -168,35 +168,43 @@ export default defineConfig({
         include: [...unitTests, ...propertyTests, ...cliTests],
         exclude: slow,
         isolate: false,
-        globalSetup: ['test/support/build-inspector-page.ts'],
-        setupFiles: ['test/support/runs.ts', 'test/support/check-stores.ts', 'test/support/check-waits.ts'],
+        globalSetup: ['test/support/setup/build-inspector-page.ts'],
+        setupFiles: [
+          'test/support/setup/runs.ts',
+          'test/support/setup/check-stores.ts',
+          'test/support/setup/check-waits.ts',
+        ],
         testTimeout: 60_000 * effort,
       }),
       project('unit', {
         include: unitTests,
         exclude: slow,
         isolate: false,
-        setupFiles: ['test/support/check-stores.ts', 'test/support/check-waits.ts'],
+        setupFiles: ['test/support/setup/check-stores.ts', 'test/support/setup/check-waits.ts'],
         testTimeout: 10_000,
       }),
       project('slow', {
         include: slow,
-        globalSetup: ['test/support/build-inspector-page.ts'],
-        setupFiles: ['test/support/check-stores.ts'],
+        globalSetup: ['test/support/setup/build-inspector-page.ts'],
+        setupFiles: ['test/support/setup/check-stores.ts'],
         testTimeout: 240_000, // only to end a test that hangs: a busy machine takes five times as long
         hookTimeout: 60_000, // large stores take long to check
       }),
       project('property', {
         include: propertyTests,
         isolate: false,
-        setupFiles: ['test/support/runs.ts', 'test/support/check-stores.ts', 'test/support/check-waits.ts'],
+        setupFiles: [
+          'test/support/setup/runs.ts',
+          'test/support/setup/check-stores.ts',
+          'test/support/setup/check-waits.ts',
+        ],
         testTimeout: 60_000 * effort,
       }),
       project('cli', {
         include: cliTests,
         exclude: slow,
         isolate: false,
-        globalSetup: ['test/support/build-inspector-page.ts'],
+        globalSetup: ['test/support/setup/build-inspector-page.ts'],
         testTimeout: 10_000,
       }),
       project('types', {
@@ -207,7 +215,7 @@ export default defineConfig({
         exclude: [...slow, ...generating],
         isolate: false,
         setupFiles: ['no-code-generation', 'runs', 'check-stores', 'check-waits'].map(
-          (name) => `test/support/${name}.ts`,
+          (name) => `test/support/setup/${name}.ts`,
         ),
         env: hasUsualSeed ? { MEMOIR_SEED: '2' } : {}, // other cases than those of the project `property`
         pool: 'forks', // worker threads refuse V8's flags
@@ -218,20 +226,20 @@ export default defineConfig({
         include: [...browserTests, 'test/browser/*.test.ts'],
         exclude: [...slow, ...generating],
         isolate: false,
-        setupFiles: ['test/support/runs.ts', 'test/support/check-stores.ts'],
+        setupFiles: ['test/support/setup/runs.ts', 'test/support/setup/check-stores.ts'],
         testTimeout: 120_000,
         browser: inChromium(),
       }),
       project('quota', { include: ['test/browser/quota/*.test.ts'], testTimeout: 120_000, browser: inChromium() }),
       project('integration', {
         include: ['test/integration/**/*.test.ts'],
-        globalSetup: ['test/support/build-inspector-page.ts'],
-        setupFiles: ['test/support/check-stores.ts'],
+        globalSetup: ['test/support/setup/build-inspector-page.ts'],
+        setupFiles: ['test/support/setup/check-stores.ts'],
         testTimeout: 60_000,
       }),
       project('structures', {
         include: ['test/structures/**/*.test.ts'],
-        setupFiles: ['test/support/check-stores.ts'],
+        setupFiles: ['test/support/setup/check-stores.ts'],
         testTimeout: 120_000,
       }),
       project('model', {
@@ -241,7 +249,7 @@ export default defineConfig({
       project('differential', {
         include: ['test/differential/**/*.test.ts'],
         globalSetup: ['test/differential/build.ts'],
-        setupFiles: ['test/support/runs.ts', 'test/support/check-stores.ts'],
+        setupFiles: ['test/support/setup/runs.ts', 'test/support/setup/check-stores.ts'],
         testTimeout: 120_000 * effort,
       }),
     ],

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
 
-import { entryFiles, root } from './support/repository.js';
-import { parse } from './support/source.js';
+import { entryFiles, root } from './support/repository/repository.js';
+import { parse } from './support/repository/source.js';
 
 /** The sorted exports of an entry: `value createStore`, `type Batch`. */
 function exportsOf(path: string): string[] {

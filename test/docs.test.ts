@@ -5,9 +5,16 @@ import { join } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { blocksIn, claimsIn, type DocBlock, exampleBlocks, instrumented, isRun } from './support/doc-blocks.js';
-import { filesIn, root } from './support/repository.js';
-import { parse } from './support/source.js';
+import {
+  blocksIn,
+  claimsIn,
+  type DocBlock,
+  exampleBlocks,
+  instrumented,
+  isRun,
+} from './support/repository/doc-blocks.js';
+import { filesIn, root } from './support/repository/repository.js';
+import { parse } from './support/repository/source.js';
 
 /** The output of a block: all lines, and those of each call with an expected output. */
 interface Report {
@@ -109,7 +116,7 @@ function runAll(folder: string): ReadonlyMap<DocBlock, Report> {
   if (run.length === 0) return new Map();
   const results = join(folder, 'results.json');
   const files = run.map((_, i) => join(folder, `run-${i}.ts`));
-  const runner = join(root, 'test/support/run-blocks.mjs');
+  const runner = join(root, 'test/support/repository/run-blocks.mjs');
   const { status, stderr } = spawnSync(process.execPath, ['--import', 'tsx', runner, results, ...files], {
     encoding: 'utf8',
     cwd: folder,

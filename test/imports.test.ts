@@ -5,7 +5,7 @@ import { dirname, join, posix } from 'node:path';
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { filesIn, root } from './support/repository.js';
+import { filesIn, root } from './support/repository/repository.js';
 
 /** The layers below the entry `memoir`. Each may import only from those before it. */
 const LAYERS = ['platform', 'codecs', 'log', 'projections', 'txn', 'store', 'features', 'full-store'];

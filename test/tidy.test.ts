@@ -3,8 +3,8 @@ import { join } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
 
-import { entryFiles, filesIn, root } from './support/repository.js';
-import { parse, type Parsed } from './support/source.js';
+import { entryFiles, filesIn, root } from './support/repository/repository.js';
+import { parse, type Parsed } from './support/repository/source.js';
 import { documentationProblems, exportProblems, wordProblems } from './support/tidy/entries.js';
 import {
   dateProblems,

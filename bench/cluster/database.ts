@@ -1,5 +1,5 @@
-import { DatabaseCluster } from '../../test/support/database-cluster.js';
-import { PostgresServer } from '../../test/support/postgres-server.js';
+import { DatabaseCluster } from '../../test/support/databases/database-cluster.js';
+import { PostgresServer } from '../../test/support/databases/postgres-server.js';
 
 /** Runs `body` with a database on this machine: PostgreSQL, or three nodes of etcd or JetStream. */
 export async function withDatabase<A>(

@@ -6,7 +6,7 @@ import pg from 'pg';
 
 import { openStore, table } from '../../src/entries/index.js';
 import { postgresLog } from '../../src/entries/log-postgres.js';
-import { sql } from '../../test/support/postgres-server.js';
+import { sql } from '../../test/support/databases/postgres-server.js';
 import type { Sample } from '../harness/launch.js';
 
 export interface TransferOptions {

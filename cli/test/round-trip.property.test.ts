@@ -3,8 +3,8 @@ import * as t from 'io-ts';
 import { createStore, describeSchema, equalPlain, MemoirError, table } from 'memoir';
 import { expect, it } from 'vitest';
 
-import { fromPairs, NAMES, rows, samples, type Sample } from '../../test/support/random-codecs.js';
-import { runs } from '../../test/support/runs.js';
+import { fromPairs, NAMES, rows, samples, type Sample } from '../../test/support/codecs/random-codecs.js';
+import { runs } from '../../test/support/setup/runs.js';
 import { parseSchema } from '../src/data/schema.js';
 import { writeTable } from '../src/output/table-file.js';
 import { readRows } from './support/read-file.js';

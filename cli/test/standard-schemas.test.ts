@@ -6,7 +6,7 @@ import { openControlSocket } from 'memoir/control';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
-import { itemOf, LIBRARIES } from '../../test/support/schema-libraries.js';
+import { itemOf, LIBRARIES } from '../../test/support/codecs/schema-libraries.js';
 import { modulePath, tables } from './support/library-store.js';
 import { memoir, scratch } from './support/memoir.js';
 

@@ -9,7 +9,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { freePorts } from '../../test/support/database-cluster.js';
+import { freePorts } from '../../test/support/databases/database-cluster.js';
 import { startDatabase } from './database.js';
 
 interface Status {

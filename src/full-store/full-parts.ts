@@ -4,7 +4,7 @@ import { EncodedLog } from '../features/encoding/encoded-log.js';
 import { addEncoding, createEncodings, type Encodings } from '../features/encoding/encoding-feature.js';
 import type { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import { addErasure, type ErasureParts } from '../features/erasure/erasure-parts.js';
-import type { StoreErasure } from '../features/erasure/erasure-plan.js';
+import type { StoreErasure } from '../features/erasure/targets/erasure-plan.js';
 import { addEvents, type EventParts } from '../features/events/events-feature.js';
 import { StreamIndex } from '../features/events/stream-index.js';
 import { addExpiry, type ExpiryParts } from '../features/expiry/expiry-feature.js';

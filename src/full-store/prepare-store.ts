@@ -1,7 +1,7 @@
 import { NamedConsumers } from '../features/consumers/named-consumers.js';
 import { recordRelease } from '../features/encoding/log-history.js';
 import { StoredMetadata } from '../features/encoding/stored-metadata.js';
-import { AppendedLog } from '../features/erasure/erasure-log.js';
+import { AppendedLog } from '../features/erasure/storage/erasure-log.js';
 import { ProjectionRebuilder } from '../features/derived-tables/projection-rebuilder.js';
 import { checkReferencesInSlices } from '../features/references/check-stored-references.js';
 import { runUpgrades } from '../features/upgrades/run-upgrades.js';

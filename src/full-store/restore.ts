@@ -10,7 +10,7 @@ import { sliceMsOf } from '../features/snapshots/snapshot.js';
 import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 import type { AnyBatch } from '../log/batch.js';
 import { platform } from '../platform/platform.js';
-import { FOREIGN_ERASURE } from '../features/erasure/erasure-plan.js';
+import { FOREIGN_ERASURE } from '../features/erasure/targets/erasure-plan.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { rebuildOutdated } from '../features/derived-tables/build/offline-build.js';
 import type { FullParts } from './full-parts.js';

@@ -17,7 +17,7 @@ import type { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import { WRITTEN_BATCHES, type WrittenBatches } from '../features/undo/actor-stacks.js';
 import { ProjectionRebuilder } from '../features/derived-tables/projection-rebuilder.js';
 import { eraseRow } from '../features/erasure/erase-row.js';
-import { refusedError } from '../features/erasure/erasure-log.js';
+import { refusedError } from '../features/erasure/storage/erasure-log.js';
 import type { Appended, Body, DryRun } from '../txn/transaction-types.js';
 import type { FullParts } from './full-parts.js';
 import { StoreReader, type StoreReaderParts } from './store-reader.js';

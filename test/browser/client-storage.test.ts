@@ -5,7 +5,7 @@ import { commandOn } from '../../src/entries/fsm.js';
 import { table } from '../../src/entries/index.js';
 import { IndexedDb } from '../../src/platform/indexed-db.js';
 import { queryOn } from '../../src/entries/query.js';
-import { deskCommands, deskTables, query, servedDesk, watch, type Link } from '../support/synced-desk.js';
+import { deskCommands, deskTables, query, servedDesk, watch, type Link } from '../support/servers/synced-desk.js';
 
 const all = query('tickets', { select: ['votes', 'note'] });
 const offline: Link = () => Promise.reject(new Error('offline'));

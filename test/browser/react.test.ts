@@ -12,7 +12,7 @@ import { openStore } from '../../src/entries/index.js';
 import { indexedDbLog } from '../../src/entries/log-indexeddb.js';
 import { param, queryOn } from '../../src/entries/query.js';
 import { useCommand, useLive, useStatus } from '../../src/entries/react.js';
-import { query, servedDesk, ticket } from '../support/synced-desk.js';
+import { query, servedDesk, ticket } from '../support/servers/synced-desk.js';
 
 declare const document: { createElement(tag: string): Element & { textContent: string; innerHTML: string } };
 

@@ -6,8 +6,8 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { randomSeed } from '../support/random-seed.js';
-import { runs } from '../support/runs.js';
+import { randomSeed } from '../support/random/random-seed.js';
+import { runs } from '../support/setup/runs.js';
 import { history, type History } from './history.js';
 import { Memdb } from './on-memdb.js';
 import { onMemoir } from './on-memoir.js';

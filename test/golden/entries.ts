@@ -1,6 +1,6 @@
 import { createFsm, type Answer } from '../../src/entries/fsm.js';
 import { serve } from '../../src/entries/server.js';
-import { add, authenticate, bankCommands, open, poster, queue, servedTables } from '../support/served-bank.js';
+import { add, authenticate, bankCommands, open, poster, queue, servedTables } from '../support/servers/served-bank.js';
 
 export const createBank = () => createFsm({ tables: servedTables, commands: bankCommands });
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 
 import { expect, it } from 'vitest';
 
-import { randomSeed } from '../support/random-seed.js';
+import { randomSeed } from '../support/random/random-seed.js';
 import { features } from './features.js';
 import { Crossings } from './harness/crossings.js';
 import { printProgram, runProgram, runSeed, type Failure, type Program } from './harness/program.js';

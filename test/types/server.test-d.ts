@@ -4,7 +4,7 @@ import { serve } from 'memoir/server';
 import { table, type DurableStore, type Replica, type SharedStore } from 'memoir';
 import { expectTypeOf, it } from 'vitest';
 
-import { authenticate, bankCommands, bankTables, type servedTables } from '../support/served-bank.js';
+import { authenticate, bankCommands, bankTables, type servedTables } from '../support/servers/served-bank.js';
 
 declare const durable: DurableStore<typeof servedTables>;
 declare const shared: SharedStore<typeof servedTables>;

@@ -9,7 +9,7 @@ import type { Codec, Emitter, Events, FactOf, KeyOf, RowOf, Store, Table, TypeOf
 import type { TableWriter, WithIndex } from 'memoir';
 import { commandOn, createFsm } from 'memoir/fsm';
 
-import { itemOf, schemas, userSchemas } from '../support/schema-libraries.js';
+import { itemOf, schemas, userSchemas } from '../support/codecs/schema-libraries.js';
 
 const indexes = { byEmail: { on: ['email'], unique: true }, byRole: ['role', 'age'] } as const;
 const tables = {

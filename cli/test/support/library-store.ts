@@ -1,6 +1,6 @@
 import { table } from 'memoir';
 
-import { itemsOf, schemas, userSchemas } from '../../../test/support/schema-libraries.js';
+import { itemsOf, schemas, userSchemas } from '../../../test/support/codecs/schema-libraries.js';
 
 export const tables = {
   ioTs: itemsOf(schemas.ioTs),

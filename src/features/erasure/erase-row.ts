@@ -6,16 +6,16 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { ErasureParts } from './erasure-parts.js';
 import type { ErasureReceipt } from './erasure-types.js';
-import { eraseFromMemory, erasureOf } from './erase-from-memory.js';
-import { NO_FILES, type ErasureLog } from './erasure-log.js';
+import { eraseFromMemory, erasureOf } from './storage/erase-from-memory.js';
+import { NO_FILES, type ErasureLog } from './storage/erasure-log.js';
 import { LISTED_MAX } from './findings.js';
-import { searchedFollowers } from './follower-erasure.js';
-import { forEachInSlices, History } from './history.js';
-import { checkErasure, type ErasureRequest } from './plan-erasure.js';
+import { searchedFollowers } from './refolding/follower-erasure.js';
+import { forEachInSlices, History } from './storage/history.js';
+import { checkErasure, type ErasureRequest } from './targets/plan-erasure.js';
 import { PreparedErasure, type ErasureAttempt } from './prepared-erasure.js';
-import { ProjectionCorrections } from './projection-corrections.js';
-import type { Scrubber } from './scrubber.js';
-import type { StoredErasure } from './stored-log-change.js';
+import { ProjectionCorrections } from './refolding/projection-corrections.js';
+import type { Scrubber } from './scrubbing/scrubber.js';
+import type { StoredErasure } from './storage/stored-log-change.js';
 
 /** Attempts to erase a row that others change meanwhile. */
 const ATTEMPTS = 10;

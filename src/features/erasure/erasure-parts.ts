@@ -7,7 +7,7 @@ import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ProjectionParts } from '../derived-tables/projections-feature.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
-import type { StoreErasure } from './erasure-plan.js';
+import type { StoreErasure } from './targets/erasure-plan.js';
 import { personalRules, type PersonalRule } from '../events/personal-fields.js';
 
 export interface ErasureSettings {

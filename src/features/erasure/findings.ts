@@ -1,7 +1,7 @@
 import type { AnyBatch } from '../../log/batch.js';
 import type { ProjectionDefinition } from '../derived-tables/definition/projection.js';
 import type { ErasureDoubt } from './erasure-types.js';
-import { rowId } from './erasure-plan.js';
+import { rowId } from './targets/erasure-plan.js';
 
 /** The limit of each list in a receipt; for doubts, of those with the same reason. */
 export const LISTED_MAX = 1000;

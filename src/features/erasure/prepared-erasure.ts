@@ -5,20 +5,26 @@ import { ERASURE_SEQUENCE } from '../../txn/metadata/reserved-sequences.js';
 import { deferredError } from '../references/check-references.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
-import { byteSearch, rowSearch } from './byte-search.js';
-import { checkReplacements } from './check-replacements.js';
-import { eraseCopies, eraseUnknownValues } from './erase-copies.js';
+import { byteSearch, rowSearch } from './texts/byte-search.js';
+import { checkReplacements } from './texts/check-replacements.js';
+import { eraseCopies, eraseUnknownValues } from './scrubbing/erase-copies.js';
 import type { ErasureParts } from './erasure-parts.js';
-import type { ErasurePlan } from './erasure-plan.js';
-import { EVENT_COPIES } from './event-copies.js';
-import { forEachInSlices, type History } from './history.js';
-import { OldTexts } from './old-texts.js';
-import { planErasure, statementChanges, writeErasure, type ErasureRequest, type PlanInput } from './plan-erasure.js';
-import { tablesOf, type ProjectionCorrections } from './projection-corrections.js';
-import { Referrers } from './referrers.js';
-import { correctingChanges } from './row-patches.js';
-import { Scrubber } from './scrubber.js';
-import { UndefinedTables } from './undefined-tables.js';
+import type { ErasurePlan } from './targets/erasure-plan.js';
+import { EVENT_COPIES } from './scrubbing/event-copies.js';
+import { forEachInSlices, type History } from './storage/history.js';
+import { OldTexts } from './texts/old-texts.js';
+import {
+  planErasure,
+  statementChanges,
+  writeErasure,
+  type ErasureRequest,
+  type PlanInput,
+} from './targets/plan-erasure.js';
+import { tablesOf, type ProjectionCorrections } from './refolding/projection-corrections.js';
+import { Referrers } from './targets/referrers.js';
+import { correctingChanges } from './targets/row-patches.js';
+import { Scrubber } from './scrubbing/scrubber.js';
+import { UndefinedTables } from './scrubbing/undefined-tables.js';
 
 export interface ErasureAttempt {
   readonly parts: ErasureParts;

@@ -4,7 +4,7 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
-import { forEachInSlices } from '../../features/erasure/history.js';
+import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import type { Projection } from '../../features/derived-tables/definition/projection-types.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
 import { effectChanges } from '../../features/schema-changes/effect-changes.js';

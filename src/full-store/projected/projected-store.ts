@@ -15,7 +15,7 @@ import type { ProjectionDefinition } from '../../features/derived-tables/definit
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import { checkStructures } from '../check-store.js';
-import { FollowerErasures, type Correction } from '../../features/erasure/follower-erasure.js';
+import { FollowerErasures, type Correction } from '../../features/erasure/refolding/follower-erasure.js';
 import type { FullParts } from '../full-parts.js';
 import { replaceState } from '../restore.js';
 import { refoldedBatches, type OlderBatches } from '../../features/derived-tables/refolded-batches.js';

@@ -11,7 +11,7 @@ import { readOnlyStore } from '../compose-store.js';
 import { replaceState, SnapshotRestore } from '../restore.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import { resolveStoreOptions } from '../full-settings.js';
-import { applyToReplica } from '../../features/erasure/erase-from-memory.js';
+import { applyToReplica } from '../../features/erasure/storage/erase-from-memory.js';
 import type { ReadableStore } from '../types/readable-store.js';
 import { BatchApplier } from './batch-applier.js';
 import type { RestoreOptions } from '../types/options.js';

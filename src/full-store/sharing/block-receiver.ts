@@ -14,7 +14,7 @@ import { settlesWithin } from '../../platform/settles-within.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import { MemoryCommitter } from '../../txn/commit/committer.js';
-import { FOREIGN_ERASURE } from '../../features/erasure/erasure-plan.js';
+import { FOREIGN_ERASURE } from '../../features/erasure/targets/erasure-plan.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import type { FullParts } from '../full-parts.js';
 import { replaceHistory, replaceState } from '../restore.js';

@@ -11,7 +11,7 @@ import { revertBatch } from '../../projections/tables/apply-batch.js';
 import { prepareForWrites } from '../../store/store-parts.js';
 import { CommitQueue, type CommitQueueParts } from '../../txn/commit/commit-queue.js';
 import type { LogSharing } from '../../txn/commit/log-sharing.js';
-import { AppendedLog } from '../../features/erasure/erasure-log.js';
+import { AppendedLog } from '../../features/erasure/storage/erasure-log.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { followStore } from '../projected/follow-store.js';

@@ -1,7 +1,7 @@
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import { LogMoved } from '../../log/blocks/block.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { ErasureLog } from '../../features/erasure/erasure-log.js';
+import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
 import { isOutdatedRead, type BlockReceiver } from './block-receiver.js';
 
 /** Attempts to erase while other processes erase, restore or compact the log. */

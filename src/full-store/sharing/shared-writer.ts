@@ -5,7 +5,7 @@ import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
-import type { ErasureLog } from '../../features/erasure/erasure-log.js';
+import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
 import { ProjectionRebuilder } from '../../features/derived-tables/projection-rebuilder.js';
 import type { RestoreOptions } from '../types/options.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';

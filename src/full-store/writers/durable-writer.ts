@@ -8,7 +8,7 @@ import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapsho
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { LogRetention } from '../archive/log-retention.js';
-import { durableErasureLog, type AppendedLog, type ErasureLog } from '../../features/erasure/erasure-log.js';
+import { durableErasureLog, type AppendedLog, type ErasureLog } from '../../features/erasure/storage/erasure-log.js';
 import type { FullParts } from '../full-parts.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
 import { replaceState, schemaOfLoaded, SnapshotRestore } from '../restore.js';

@@ -1,4 +1,4 @@
-import type { ErasureLog } from '../../features/erasure/erasure-log.js';
+import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import type { RestoreOptions } from '../types/options.js';

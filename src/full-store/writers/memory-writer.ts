@@ -6,7 +6,7 @@ import type { FullParts } from '../full-parts.js';
 import { replaceState, SnapshotRestore } from '../restore.js';
 import type { RestoreOptions } from '../types/options.js';
 import { ClockCheck } from '../../store/clock-check.js';
-import { memoryErasureLog, type ErasureLog } from '../../features/erasure/erasure-log.js';
+import { memoryErasureLog, type ErasureLog } from '../../features/erasure/storage/erasure-log.js';
 import type { FullWriter } from './full-writer.js';
 
 /**

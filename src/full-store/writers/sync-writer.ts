@@ -2,7 +2,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
-import type { ErasureLog } from '../../features/erasure/erasure-log.js';
+import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
 import type { FullParts } from '../full-parts.js';
 import type { DurableWriter } from './durable-writer.js';
 import type { FullWriter } from './full-writer.js';

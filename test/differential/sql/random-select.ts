@@ -1,4 +1,4 @@
-import type { TestRandom } from '../../support/test-random.js';
+import type { TestRandom } from '../../support/random/test-random.js';
 import { COLUMNS, TABLES, VALUES, type Type } from './random-tables.js';
 
 export interface RandomSelect {

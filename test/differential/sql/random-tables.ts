@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { createStore, date, describeSchema, table } from 'memoir';
 
 import { parseSchema } from '../../../cli/src/data/schema.js';
-import type { TestRandom } from '../../support/test-random.js';
+import type { TestRandom } from '../../support/random/test-random.js';
 import type { Sqlite } from './sqlite.js';
 
 /** The values of each type. Sums and products of the reals are exact, so that their order does not matter. */

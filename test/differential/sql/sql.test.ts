@@ -1,9 +1,9 @@
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { prepare } from '../../../cli/src/sql/prepare.js';
-import { randomSeed } from '../../support/random-seed.js';
-import { runs } from '../../support/runs.js';
-import { TestRandom } from '../../support/test-random.js';
+import { randomSeed } from '../../support/random/random-seed.js';
+import { runs } from '../../support/setup/runs.js';
+import { TestRandom } from '../../support/random/test-random.js';
 import { SelectWriter, type RandomSelect } from './random-select.js';
 import { forSqlite, randomTables } from './random-tables.js';
 import { openSqlite } from './sqlite.js';

@@ -6,7 +6,7 @@ import type { Locator } from 'playwright';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { startHelpdesk } from '../../../examples/helpdesk/server.js';
-import { openPages } from '../../support/chromium-pages.js';
+import { openPages } from '../../support/network/chromium-pages.js';
 
 const click = (within: Locator, name: string) => within.getByRole('button', { name }).click();
 const card = (desk: Locator, status: string, subject: string) =>

@@ -8,8 +8,8 @@ import { build } from 'esbuild';
 import type { Page } from 'playwright';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { openPages } from '../../support/chromium-pages.js';
-import { root } from '../../support/repository.js';
+import { openPages } from '../../support/network/chromium-pages.js';
+import { root } from '../../support/repository/repository.js';
 
 let cwd: string;
 

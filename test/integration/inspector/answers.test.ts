@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { RowsAnswer } from '../../../src/inspector/answers.js';
 import { keyToText } from '../../../src/inspector/shown.js';
-import { HOSTILE, serveStore } from '../../support/inspected-store.js';
+import { HOSTILE, serveStore } from '../../support/stores/inspected-store.js';
 
 const ids = ({ rows }: RowsAnswer) => rows.map(({ fields }) => fields[0]![1]);
 

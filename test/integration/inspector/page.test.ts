@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 
 import { parseSchema } from '../../../cli/src/data/schema.js';
 import { prepare } from '../../../cli/src/sql/prepare.js';
-import { createInspectedStore, HOSTILE, serve, serveStore, tables } from '../../support/inspected-store.js';
+import { createInspectedStore, HOSTILE, serve, serveStore, tables } from '../../support/stores/inspected-store.js';
 
 let browser: Browser;
 

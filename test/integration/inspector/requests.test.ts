@@ -8,7 +8,7 @@ import { openReplica } from 'memoir';
 import { inspector, serveInspector, type InspectorHandler } from 'memoir/inspector';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { createInspectedStore, send, serveStore, tables } from '../../support/inspected-store.js';
+import { createInspectedStore, send, serveStore, tables } from '../../support/stores/inspected-store.js';
 
 const WRITE = { 'x-memoir-inspector': '1' };
 
@@ -66,7 +66,7 @@ describe('a served inspector', () => {
   });
 
   it('has a port of its own in each worker of a cluster', async () => {
-    const program = join(import.meta.dirname, '../../support/inspector-cluster.ts');
+    const program = join(import.meta.dirname, '../../support/processes/inspector-cluster.ts');
     const { stdout } = await promisify(execFile)(process.execPath, ['--import', 'tsx', program]);
     expect(JSON.parse(stdout)).toEqual({ ports: 2, statuses: [200] });
   });

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { openStore } from '../../../src/entries/index.js';
 import { etcdLog } from '../../../src/entries/log-etcd.js';
 import { jetstreamLog } from '../../../src/entries/log-jetstream.js';
-import { DatabaseCluster } from '../../support/database-cluster.js';
+import { DatabaseCluster } from '../../support/databases/database-cluster.js';
 import { tables } from '../../support/sharing/counters.js';
 
 const options = { name: 'log', writers: 'many' } as const;

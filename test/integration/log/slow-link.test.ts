@@ -9,9 +9,9 @@ import { etcdLog } from '../../../src/entries/log-etcd.js';
 import { jetstreamLog } from '../../../src/entries/log-jetstream.js';
 import { postgresLog } from '../../../src/entries/log-postgres.js';
 import type { SharedLogOptions, SharedLogPlan } from '../../../src/entries/log-shared.js';
-import { DatabaseCluster } from '../../support/database-cluster.js';
-import { PostgresServer } from '../../support/postgres-server.js';
-import { SlowProxy } from '../../support/slow-proxy.js';
+import { DatabaseCluster } from '../../support/databases/database-cluster.js';
+import { PostgresServer } from '../../support/databases/postgres-server.js';
+import { SlowProxy } from '../../support/databases/slow-proxy.js';
 
 interface Engine {
   readonly name: string;

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { chromium, type Browser } from 'playwright';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
-import { listen } from '../../support/listen.js';
+import { listen } from '../../support/network/listen.js';
 import {
   converged,
   journalAt,
@@ -17,9 +17,9 @@ import type { Call, Report } from '../../support/network/board-client.js';
 import { TEAMS, TICKETS, USERS } from '../../support/network/board.js';
 import { FaultyProxy, type Fault } from '../../support/network/faulty-proxy.js';
 import { buildSite, logIn } from '../../support/network/tabs.js';
-import { randomSeed } from '../../support/random-seed.js';
-import { TestProcesses } from '../../support/test-processes.js';
-import { TestRandom } from '../../support/test-random.js';
+import { randomSeed } from '../../support/random/random-seed.js';
+import { TestProcesses } from '../../support/processes/test-processes.js';
+import { TestRandom } from '../../support/random/test-random.js';
 
 const ROUNDS = 12;
 vi.setConfig({ testTimeout: 400_000, hookTimeout: 180_000 });

@@ -8,7 +8,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createStore } from '../../../src/entries/index.js';
 import { nodeHandler } from '../../../src/entries/server-node.js';
 import type { ServerHandler } from '../../../src/entries/server.js';
-import { listen } from '../../support/listen.js';
+import { listen } from '../../support/network/listen.js';
 import { converged, nodeAgent, note, PATIENCE, runDirectly, setUp } from '../../support/network/board-checks.js';
 import type { Report } from '../../support/network/board-client.js';
 import { startNginx } from '../../support/network/nginx.js';

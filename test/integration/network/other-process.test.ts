@@ -4,8 +4,8 @@ import { createFsm } from '../../../src/entries/fsm.js';
 import { openStore } from '../../../src/entries/index.js';
 import { sharedLog } from '../../../src/entries/log-shared.js';
 import { nodeHandler } from '../../../src/entries/server-node.js';
-import { listen } from '../../support/listen.js';
-import { BlockMedium } from '../../support/memory-block-store.js';
+import { listen } from '../../support/network/listen.js';
+import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import {
   converged,
   journalAt,
@@ -19,7 +19,7 @@ import type { Report } from '../../support/network/board-client.js';
 import { commands } from '../../support/network/board.js';
 import { FaultyProxy } from '../../support/network/faulty-proxy.js';
 import { serveBoard, serverTables } from '../../support/network/serve-board.js';
-import { randomSeed } from '../../support/random-seed.js';
+import { randomSeed } from '../../support/random/random-seed.js';
 
 vi.setConfig({ testTimeout: 240_000 });
 

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
-import { root } from '../../support/repository.js';
+import { root } from '../../support/repository/repository.js';
 
-const SCRIPT = join(root, 'test/support/trace-dropped-code.ts');
+const SCRIPT = join(root, 'test/support/processes/trace-dropped-code.ts');
 const FLAGS = ['--expose-gc', '--trace-deopt', '--trace-deopt-verbose', '--import', 'tsx'];
 
 // When a full collection finds no instance of a class, V8 drops all compiled code that depends on the class.

@@ -11,7 +11,7 @@ import { eraseSome } from '../../golden/erased-history.js';
 import { eventsInMemory, eventTables, goldenEvents } from '../../golden/event-history.js';
 import { goldenTables, inMemory } from '../../golden/history.js';
 import { streamOptions } from '../../golden/stream-history.js';
-import { root } from '../../support/repository.js';
+import { root } from '../../support/repository/repository.js';
 
 const golden = join(root, 'test/golden');
 const CURRENT_FORMAT = 'format-2';

@@ -7,7 +7,7 @@ import { avro } from 'memoir/avro';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { applyEntries, createMachine, describeStore, folders, openFolder, write } from '../../golden/release.js';
-import { root } from '../../support/repository.js';
+import { root } from '../../support/repository/repository.js';
 
 const golden = join(root, 'test/golden');
 const releases = readdirSync(golden).filter((name) => name.startsWith('release-'));

@@ -6,10 +6,10 @@ import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { events, tables } from '../../support/ledger.js';
-import { root } from '../../support/repository.js';
+import { events, tables } from '../../support/stores/ledger.js';
+import { root } from '../../support/repository/repository.js';
 
-// The folders have the first 150 batches of `fill` in support/ledger.ts.
+// The folders have the first 150 batches of `fill` in support/stores/ledger.ts.
 
 function copyOf(name: string) {
   const dir = mkdtempSync(join(tmpdir(), 'memoir-'));

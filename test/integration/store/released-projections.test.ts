@@ -7,7 +7,7 @@ import { fileLog } from 'memoir/log/file';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { program, projections, takings } from '../../golden/projections.js';
-import { root } from '../../support/repository.js';
+import { root } from '../../support/repository/repository.js';
 
 const golden = join(root, 'test/golden/projections-9f0e254');
 const snapshotOf = (name: string) => readSnapshot(new Uint8Array(readFileSync(join(golden, `${name}.avro`))));

@@ -9,10 +9,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { bundleScript } from '../../support/bundle-script.js';
-import { PgBouncer, PostgresServer } from '../../support/postgres-server.js';
+import { bundleScript } from '../../support/processes/bundle-script.js';
+import { PgBouncer, PostgresServer } from '../../support/databases/postgres-server.js';
 import { ProcessGroup } from '../../support/sharing/process-group.js';
-import { TestRandom } from '../../support/test-random.js';
+import { TestRandom } from '../../support/random/test-random.js';
 
 const seconds = Number(process.env['MEMOIR_SECONDS'] ?? 0);
 const seed = Number(process.env['MEMOIR_SEED'] ?? 1);

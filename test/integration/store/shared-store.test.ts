@@ -7,10 +7,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { bundleScript } from '../../support/bundle-script.js';
-import { DatabaseCluster } from '../../support/database-cluster.js';
+import { bundleScript } from '../../support/processes/bundle-script.js';
+import { DatabaseCluster } from '../../support/databases/database-cluster.js';
 import { ProcessGroup } from '../../support/sharing/process-group.js';
-import { TestRandom } from '../../support/test-random.js';
+import { TestRandom } from '../../support/random/test-random.js';
 
 const seconds = Number(process.env['MEMOIR_SECONDS'] ?? 6);
 const seed = Number(process.env['MEMOIR_SEED'] ?? 1);

@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { openStore } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { crashTables, ExpectedStates, submit } from '../../support/crash-workload.js';
-import { TestProcesses } from '../../support/test-processes.js';
+import { crashTables, ExpectedStates, submit } from '../../support/processes/crash-workload.js';
+import { TestProcesses } from '../../support/processes/test-processes.js';
 
 /** A quarter of MEMOIR_ROUNDS, since a store takes longer to start than a log. */
 const ROUNDS = Math.ceil(Number(process.env['MEMOIR_ROUNDS'] ?? 80) / 4);
@@ -13,7 +13,7 @@ const ROUNDS = Math.ceil(Number(process.env['MEMOIR_ROUNDS'] ?? 80) / 4);
 let processes: TestProcesses;
 let dir: string;
 beforeAll(async () => {
-  processes = await TestProcesses.open('test/support/store-writer.ts');
+  processes = await TestProcesses.open('test/support/processes/store-writer.ts');
   dir = join(processes.dir, 'log');
 }, 60_000);
 afterAll(() => processes.remove());

@@ -5,14 +5,14 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { openStore, table, upgrade } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { TestProcesses } from '../../support/test-processes.js';
+import { TestProcesses } from '../../support/processes/test-processes.js';
 
 const oldCustomers = table(t.strict({ id: t.Int, street: t.string }), { primaryKey: 'id' });
 const addresses = table(t.strict({ id: t.Int, customer: t.Int, street: t.string }), { primaryKey: 'id' });
 const customers = table(t.strict({ id: t.Int }), { primaryKey: 'id' });
 
 let processes: TestProcesses;
-beforeAll(async () => void (processes = await TestProcesses.open('test/support/upgrading-store.ts')), 60_000);
+beforeAll(async () => void (processes = await TestProcesses.open('test/support/processes/upgrading-store.ts')), 60_000);
 afterAll(() => processes.remove());
 
 async function fill(log: string, rows: number): Promise<void> {

@@ -1,5 +1,5 @@
 // History that is dropped by `keep` or `compact`, or kept as checkpoints in place of rows.
-import { idle } from '../../support/background-work.js';
+import { idle } from '../../support/async/background-work.js';
 import { feature } from '../harness/feature.js';
 import { WRITABLE } from '../harness/kinds.js';
 import { expectTrue } from '../harness/match.js';

@@ -1,5 +1,5 @@
 import type { ErasureReceipt } from '../../../src/entries/index.js';
-import type { TestRandom } from '../../support/test-random.js';
+import type { TestRandom } from '../../support/random/test-random.js';
 import { feature } from '../harness/feature.js';
 import { ERASABLE, IN_FILES } from '../harness/kinds.js';
 import { expectMatch, expectTrue } from '../harness/match.js';

@@ -2,7 +2,7 @@
 import * as t from 'io-ts';
 
 import { date } from '../../../src/entries/index.js';
-import type { TestRandom } from '../../support/test-random.js';
+import type { TestRandom } from '../../support/random/test-random.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
 import { rowsOf } from '../harness/model.js';

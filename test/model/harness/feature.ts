@@ -1,4 +1,4 @@
-import type { TestRandom } from '../../support/test-random.js';
+import type { TestRandom } from '../../support/random/test-random.js';
 import type { KindName } from './kinds.js';
 import type { Part } from './part.js';
 import type { World } from './world.js';

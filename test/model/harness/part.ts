@@ -1,5 +1,5 @@
 import type { Codec, ErasureReceipt, Schema } from '../../../src/entries/index.js';
-import type { TestRandom } from '../../support/test-random.js';
+import type { TestRandom } from '../../support/random/test-random.js';
 import type { KindName } from './kinds.js';
 import type { Rules } from './model.js';
 import type { Db, Row, Tables, Tx } from './store-types.js';

@@ -1,5 +1,5 @@
-import { idle } from '../../support/background-work.js';
-import { TestRandom } from '../../support/test-random.js';
+import { idle } from '../../support/async/background-work.js';
+import { TestRandom } from '../../support/random/test-random.js';
 import type { Crossings } from './crossings.js';
 import type { Feature } from './feature.js';
 import { ALL_KINDS, type KindName } from './kinds.js';

@@ -1,4 +1,4 @@
-import type { TestRandom } from '../../support/test-random.js';
+import type { TestRandom } from '../../support/random/test-random.js';
 import type { Deployment, KindName } from './kinds.js';
 import { anyOf, expectMatch, expectTrue, matches } from './match.js';
 import { difference, sortBy, type Draft, type Entry, type Model } from './model.js';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 
 import { table } from '../../../src/entries/index.js';
-import { BlockMedium } from '../../support/memory-block-store.js';
+import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { kinds, ON_A_LOG, type Deployment, type KindName, type Site } from './kinds.js';
 import { expectMatch, expectTrue } from './match.js';
 import { Model } from './model.js';

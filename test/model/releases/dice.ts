@@ -1,4 +1,4 @@
-import { TestRandom } from '../../support/test-random.js';
+import { TestRandom } from '../../support/random/test-random.js';
 
 /** FNV-1a. */
 function hash(text: string): number {

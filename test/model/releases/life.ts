@@ -1,5 +1,5 @@
 // Draws a life of releases. Its steps say only what kind of thing happens; their numbers decide the rest.
-import { TestRandom } from '../../support/test-random.js';
+import { TestRandom } from '../../support/random/test-random.js';
 import { changes } from './changes.js';
 import { LEVELS } from './draft.js';
 import type { Setup } from './site.js';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 
 import { expect, it } from 'vitest';
 
-import { randomSeed } from '../../support/random-seed.js';
+import { randomSeed } from '../../support/random/random-seed.js';
 import { changes } from './changes.js';
 import { drawLife } from './life.js';
 import { runLife, type Failure } from './run.js';

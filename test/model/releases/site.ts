@@ -7,8 +7,8 @@ import { avro } from '../../../src/entries/avro.js';
 import { json } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { sharedLog } from '../../../src/entries/log-shared.js';
-import { fastDisk } from '../../support/fast-disk.js';
-import { BlockMedium } from '../../support/memory-block-store.js';
+import { fastDisk } from '../../support/logs/fast-disk.js';
+import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import type { Mirror } from './options.js';
 
 export interface Setup {

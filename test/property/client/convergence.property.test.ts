@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 
 import type { View } from '../../../src/entries/core.js';
 import type { Query } from '../../../src/entries/query.js';
-import { query, servedDesk, ticket, watch, type deskTables, type Link } from '../../support/synced-desk.js';
+import { query, servedDesk, ticket, watch, type deskTables, type Link } from '../../support/servers/synced-desk.js';
 
 const queries: readonly Query<unknown, View<typeof deskTables>>[] = [
   query('tickets', { where: { team: 'red' }, with: { comments: { limit: 1 } } }),

@@ -17,9 +17,9 @@ import { rowSizer } from '../../../src/codecs/values/row-sizer.js';
 import { TraversalLimits } from '../../../src/codecs/values/traversal-limits.js';
 import { normalizer, type Normalize } from '../../../src/codecs/values/validate-and-copy.js';
 import { MemoirError } from '../../../src/platform/errors.js';
-import { fromPairs, plain, rows } from '../../support/random-codecs.js';
-import { encodeRow } from '../../support/row-codec-properties.js';
-import { runs } from '../../support/runs.js';
+import { fromPairs, plain, rows } from '../../support/codecs/random-codecs.js';
+import { encodeRow } from '../../support/codecs/row-codec-properties.js';
+import { runs } from '../../support/setup/runs.js';
 
 /** Runs a function while `new Function` throws, as under a strict Content Security Policy. */
 function withoutCodeGeneration<A>(run: () => A): A {

@@ -11,8 +11,8 @@ import {
   storedDefinitions,
   table,
 } from '../../../src/entries/index.js';
-import { samples, type Sample } from '../../support/random-codecs.js';
-import { runs } from '../../support/runs.js';
+import { samples, type Sample } from '../../support/codecs/random-codecs.js';
+import { runs } from '../../support/setup/runs.js';
 
 /** A table with a field of a codec at random; undefined if memoir refuses the codec. */
 function tableOf({ codec }: Sample) {

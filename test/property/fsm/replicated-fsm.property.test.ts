@@ -9,7 +9,7 @@ import { expect, it } from 'vitest';
 
 import { table } from '../../../src/entries/index.js';
 import { commandOn, createFsm, Rejection, type Entry } from '../../../src/entries/fsm.js';
-import { runs } from '../../support/runs.js';
+import { runs } from '../../support/setup/runs.js';
 
 const Account = t.strict({ id: t.string, cents: t.Int });
 const tables = { accounts: table(Account, { primaryKey: 'id', indexes: { byCents: ['cents'] } }) };

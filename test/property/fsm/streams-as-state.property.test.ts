@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { MemoirError } from '../../../src/entries/index.js';
-import { payingMachine, restoredFrom } from '../../support/paying-machine.js';
-import { runs } from '../../support/runs.js';
+import { payingMachine, restoredFrom } from '../../support/state-machines/paying-machine.js';
+import { runs } from '../../support/setup/runs.js';
 
 const id = fc.constantFrom('a', 'ab', 'b');
 const step = fc.oneof(

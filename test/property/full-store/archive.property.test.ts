@@ -16,11 +16,11 @@ import {
   type Transaction,
   type View,
 } from '../../../src/entries/index.js';
-import { idle } from '../../support/background-work.js';
-import { runs } from '../../support/runs.js';
-import { SimulatedDisk } from '../../support/simulated-disk.js';
-import { SimulatedHost } from '../../support/simulated-host.js';
-import { TestRandom } from '../../support/test-random.js';
+import { idle } from '../../support/async/background-work.js';
+import { runs } from '../../support/setup/runs.js';
+import { SimulatedDisk } from '../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../support/logs/simulated-host.js';
+import { TestRandom } from '../../support/random/test-random.js';
 
 const people = table(t.strict({ id: t.string, name: t.string }), { primaryKey: 'id' });
 const events = { Paid: t.strict({ cents: t.Int }) };

@@ -8,9 +8,9 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { createStore, openStore, readSnapshot, table } from '../../../src/entries/index.js';
-import { ID_WINDOW, Session, tables, type Call, type World } from '../../support/logged-session.js';
-import { MemoryMedium } from '../../support/memory-byte-log.js';
-import { runs } from '../../support/runs.js';
+import { ID_WINDOW, Session, tables, type Call, type World } from '../../support/stores/logged-session.js';
+import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
+import { runs } from '../../support/setup/runs.js';
 
 const id = fc.constantFrom('a', 'b', 'c', 'd', 'e');
 const call: fc.Arbitrary<Call> = fc.record({

@@ -10,7 +10,7 @@ import { createStore, table } from '../../../src/entries/index.js';
 import { findRows, type Search } from '../../../src/inspector/answers/row-search.js';
 import { sortedRows } from '../../../src/inspector/answers/sorted-rows.js';
 import { readAt, tableIn, type Moment, type Row, type Source } from '../../../src/inspector/source.js';
-import { runs } from '../../support/runs.js';
+import { runs } from '../../support/setup/runs.js';
 
 const Item = t.strict({ id: t.Int, group: t.Int, word: t.union([t.string, t.null]) });
 const items = table(Item, { primaryKey: 'id', indexes: { byGroup: ['group'] } });

@@ -3,12 +3,12 @@ import { createStore, equalPlain, type Stamped, type Store, type Table } from 'm
 import { applyChanges, changesOf, queryOn, type Query, type ResultChanges } from 'memoir/query';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { expectNoErrors, onError } from '../../support/live-results.js';
+import { expectNoErrors, onError } from '../../support/assertions/live-results.js';
 import { RandomQueries } from '../../support/queries/random-queries.js';
 import { pick, randomIndex, randomSchema, randomTables, randomValue } from '../../support/queries/random-tables.js';
 import { randomWrites, relationsOf, type Loose } from '../../support/queries/random-tables.js';
-import { runs } from '../../support/runs.js';
-import { TestRandom } from '../../support/test-random.js';
+import { runs } from '../../support/setup/runs.js';
+import { TestRandom } from '../../support/random/test-random.js';
 
 type Tables = Record<string, Table<Loose, unknown, Record<string, readonly string[]>>>;
 type Rows = Query<readonly Loose[]>;

@@ -12,8 +12,8 @@ import {
   relationsOf,
   type Loose,
 } from '../../support/queries/random-tables.js';
-import { runs } from '../../support/runs.js';
-import { TestRandom } from '../../support/test-random.js';
+import { runs } from '../../support/setup/runs.js';
+import { TestRandom } from '../../support/random/test-random.js';
 
 /** A store with random tables, indexes and rows, and queries on it. */
 function scene(seed: number, queries: number) {

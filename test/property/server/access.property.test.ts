@@ -8,10 +8,10 @@ import { serve } from '../../../src/entries/server.js';
 import { RandomQueries } from '../../support/queries/random-queries.js';
 import { pick, randomSchema, randomTables, randomValue, randomWrites } from '../../support/queries/random-tables.js';
 import { relationsOf, type Loose } from '../../support/queries/random-tables.js';
-import { runs } from '../../support/runs.js';
-import { authenticate } from '../../support/served-bank.js';
-import { callerOf } from '../../support/served-desk.js';
-import { TestRandom } from '../../support/test-random.js';
+import { runs } from '../../support/setup/runs.js';
+import { authenticate } from '../../support/servers/served-bank.js';
+import { callerOf } from '../../support/servers/served-desk.js';
+import { TestRandom } from '../../support/random/test-random.js';
 
 type Tables = Record<string, Table<Loose, unknown, Record<string, readonly string[]>>>;
 type Writers = Record<string, TableWriter<Loose, unknown, unknown>>;

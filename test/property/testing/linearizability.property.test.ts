@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { linearizable, type Operation } from '../../../src/entries/testing.js';
-import { runs } from '../../support/runs.js';
+import { runs } from '../../support/setup/runs.js';
 
 type Input = { readonly set: number } | { readonly add: number } | { readonly get: true };
 type RegisterOperation = Operation<Input, number>;

@@ -14,8 +14,8 @@ import {
   type TransactOptions,
   type ViewOf,
 } from '../../../src/entries/index.js';
-import { MemoryMedium } from '../../support/memory-byte-log.js';
-import { runs } from '../../support/runs.js';
+import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
+import { runs } from '../../support/setup/runs.js';
 
 const items = table(t.strict({ id: t.string, group: t.string, n: t.Int }), {
   primaryKey: 'id',

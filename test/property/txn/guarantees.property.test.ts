@@ -8,8 +8,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, table, type ViewOf } from '../../../src/entries/index.js';
-import { runs } from '../../support/runs.js';
-import { folded, validators, type History, type Rows, type SeenBatch } from '../../support/validators.js';
+import { runs } from '../../support/setup/runs.js';
+import { folded, validators, type History, type Rows, type SeenBatch } from '../../support/assertions/validators.js';
 
 const tables = {
   users: table(t.strict({ id: t.string, email: t.string }), {

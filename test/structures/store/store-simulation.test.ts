@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { randomSeed } from '../../support/random-seed.js';
-import { StoreSimulation } from '../../support/store-simulation.js';
-import type { SimulatedDisk } from '../../support/simulated-disk.js';
+import { randomSeed } from '../../support/random/random-seed.js';
+import { StoreSimulation } from '../../support/stores/store-simulation.js';
+import type { SimulatedDisk } from '../../support/logs/simulated-disk.js';
 
 const STORES = Number(process.env['MEMOIR_LIVES'] ?? 20);
 const RESTARTS = 6;

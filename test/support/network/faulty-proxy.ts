@@ -2,7 +2,7 @@ import { request as send, type IncomingMessage, type RequestListener, type Serve
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { TestRandom } from '../test-random.js';
+import { TestRandom } from '../random/test-random.js';
 
 /** What the proxy does to a request. */
 export type Fault =

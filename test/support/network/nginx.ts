@@ -6,7 +6,7 @@ import { join } from 'node:path';
 
 import { onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../database-cluster.js';
+import { freePorts } from '../databases/database-cluster.js';
 import { PATIENCE } from './board-checks.js';
 
 /** Starts nginx until the end of the test. It passes `/api` on to a server, with its defaults. Returns that URL. */

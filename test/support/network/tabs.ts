@@ -5,7 +5,7 @@ import { build } from 'esbuild';
 import type { Browser, Page } from 'playwright';
 import { onTestFinished } from 'vitest';
 
-import { root } from '../repository.js';
+import { root } from '../repository/repository.js';
 import type { Agent } from './board-checks.js';
 import type { Call, Report } from './board-client.js';
 import type { BoardWindow } from './board-page.js';

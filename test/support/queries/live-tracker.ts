@@ -5,7 +5,7 @@ import { vi } from 'vitest';
 
 import { ScanIterator } from '../../../src/projections/views/scan-iterator.js';
 import { UntypedTableReader } from '../../../src/projections/views/table-reader.js';
-import { onError } from '../live-results.js';
+import { onError } from '../assertions/live-results.js';
 
 const users = table(t.strict({ id: t.number, name: t.string, team: t.string }), { primaryKey: 'id' });
 const issues = table(

@@ -1,4 +1,4 @@
-import type { TestRandom } from '../test-random.js';
+import type { TestRandom } from '../random/test-random.js';
 import { pick, randomValue, some, type FieldModel, type Loose, type SchemaModel } from './random-tables.js';
 
 const escaped = (name: string) => (name.startsWith('$') ? `$${name}` : name);

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { bytes, date, table, type Table, type Tables, type TableWriter } from 'memoir';
 
-import type { TestRandom } from '../test-random.js';
+import type { TestRandom } from '../random/test-random.js';
 
 export type Loose = Record<string, unknown>;
 

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 
-import { declarations, type Parsed } from '../source.js';
+import { declarations, type Parsed } from '../repository/source.js';
 
 const BANNED_WORDS = ['Revision', 'Version', 'Commit', 'Record', 'Document', 'Util', 'Utils', 'Helper', 'Helpers'];
 

@@ -1,4 +1,4 @@
-import type { Node, Parsed, Source } from '../source.js';
+import type { Node, Parsed, Source } from '../repository/source.js';
 
 const LINES_MAX = 400;
 const COLUMNS_MAX = 120;

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { connect } from '../../../src/entries/client.js';
 import { table } from '../../../src/entries/index.js';
-import { deskTables, query, servedDesk, ticket, watch, type Link } from '../../support/synced-desk.js';
+import { deskTables, query, servedDesk, ticket, watch, type Link } from '../../support/servers/synced-desk.js';
 
 const red = query('tickets', { where: { team: 'red' }, select: ['id', 'votes'] });
 const allComments = query('comments');

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { commandOn } from '../../../src/entries/fsm.js';
 import { table, type Tables } from '../../../src/entries/index.js';
 import { queryOn } from '../../../src/entries/query.js';
-import { deploy, openTab, withoutDefinitions } from '../../support/deployments.js';
-import { watch } from '../../support/synced-desk.js';
+import { deploy, openTab, withoutDefinitions } from '../../support/servers/deployments.js';
+import { watch } from '../../support/servers/synced-desk.js';
 
 const fields = { id: t.string, title: t.string, state: t.keyof({ open: null, done: null }) };
 const tables = { cards: table(t.strict(fields), { primaryKey: 'id' }) };

@@ -8,7 +8,7 @@ import { commandOn } from '../../../src/entries/fsm.js';
 import { createStore, table, type Tables, type View } from '../../../src/entries/index.js';
 import { queryOn, type Query } from '../../../src/entries/query.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
-import { watch } from '../../support/synced-desk.js';
+import { watch } from '../../support/servers/synced-desk.js';
 
 /** A client that may see all rows of its tables. */
 function clientOf<S extends Tables, C extends Record<string, object>>(store: object, tables: S, commands: C) {

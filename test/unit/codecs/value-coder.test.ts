@@ -4,7 +4,7 @@ import * as z from 'zod';
 
 import { avro } from '../../../src/entries/avro.js';
 import { json, valueCoder, type Schema } from '../../../src/entries/index.js';
-import { errorOf } from '../../support/thrown-errors.js';
+import { errorOf } from '../../support/assertions/thrown-errors.js';
 
 describe.each([json, avro])('valueCoder with $name', (bytes) => {
   it.each<readonly [string, Schema]>([

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
 
-import { root } from '../../support/repository.js';
+import { root } from '../../support/repository/repository.js';
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 

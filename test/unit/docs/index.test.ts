@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { filesIn } from '../../support/repository.js';
+import { filesIn } from '../../support/repository/repository.js';
 
 const INDEX = 'docs/README.md';
 const pages = filesIn('docs', (path) => /^docs\/[^/]+\.md$/.test(path));

@@ -3,7 +3,7 @@ import { dirname, join, normalize } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
 
-import { filesIn, root } from '../../support/repository.js';
+import { filesIn, root } from '../../support/repository/repository.js';
 
 const documents = filesIn('.', (path) => path.endsWith('.md') && !path.startsWith('test/'));
 const code = ['src', 'test', 'examples', 'scripts', 'bench']

@@ -5,7 +5,7 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { createStore, table } from '../../../src/entries/index.js';
-import { root } from '../../support/repository.js';
+import { root } from '../../support/repository/repository.js';
 
 it('docs/options.md lists every option of a store', () => {
   const page = readFileSync(join(root, 'docs/options.md'), 'utf8');

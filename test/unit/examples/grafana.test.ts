@@ -8,8 +8,8 @@ import { fileLog } from 'memoir/log/file';
 import { metrics } from 'memoir/metrics';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { parsePrometheus } from '../../support/prometheus-parser.js';
-import { root } from '../../support/repository.js';
+import { parsePrometheus } from '../../support/assertions/prometheus-parser.js';
+import { root } from '../../support/repository/repository.js';
 
 interface Dashboard {
   readonly panels: readonly {

@@ -4,8 +4,8 @@ import { format } from 'node:util';
 
 import { describe, expect, it, vi } from 'vitest';
 
-import { blocksIn } from '../../support/doc-blocks.js';
-import { root } from '../../support/repository.js';
+import { blocksIn } from '../../support/repository/doc-blocks.js';
+import { root } from '../../support/repository/repository.js';
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 

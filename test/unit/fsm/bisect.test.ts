@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { bisect, createFsm } from '../../../src/entries/fsm.js';
-import { bytesOf, command, machine, put, tables, type RowMachine } from '../../support/row-machine.js';
+import { bytesOf, command, machine, put, tables, type RowMachine } from '../../support/state-machines/row-machine.js';
 
 /** Two machines with an entry at every third index. `wrong` is the number that the second one puts. */
 function pair({

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { machine, put } from '../../support/row-machine.js';
-import { taskMachine } from '../../support/task-machine.js';
-import { withCode } from '../../support/thrown-errors.js';
+import { machine, put } from '../../support/state-machines/row-machine.js';
+import { taskMachine } from '../../support/state-machines/task-machine.js';
+import { withCode } from '../../support/assertions/thrown-errors.js';
 
 describe('an encoded command', () => {
   it('has the same bytes as an equal command', () => {

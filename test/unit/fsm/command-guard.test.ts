@@ -4,8 +4,14 @@ import { describe, expect, it, vi } from 'vitest';
 import { ByteWriter } from '../../../src/codecs/bytes/byte-writer.js';
 import { commandOn, createFsm } from '../../../src/entries/fsm.js';
 import { table, type ReadableStore } from '../../../src/entries/index.js';
-import { payingMachine, propose, restoredFrom, snapshotOf, tables } from '../../support/paying-machine.js';
-import { errorOf } from '../../support/thrown-errors.js';
+import {
+  payingMachine,
+  propose,
+  restoredFrom,
+  snapshotOf,
+  tables,
+} from '../../support/state-machines/paying-machine.js';
+import { errorOf } from '../../support/assertions/thrown-errors.js';
 
 type Use = (store: ReadableStore<typeof tables>) => unknown;
 

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { json, MemoirError, table } from '../../../src/entries/index.js';
 import { avro } from '../../../src/entries/avro.js';
 import { commandOn, createFsm } from '../../../src/entries/fsm.js';
-import { bytesOf, command, tables } from '../../support/row-machine.js';
-import { withCode } from '../../support/thrown-errors.js';
+import { bytesOf, command, tables } from '../../support/state-machines/row-machine.js';
+import { withCode } from '../../support/assertions/thrown-errors.js';
 
 describe('a command of an older version', () => {
   const Task = t.strict({ id: t.string, done: t.boolean, at: t.number });

@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { createFsm } from '../../../src/entries/fsm.js';
-import { command, Id, tables } from '../../support/task-machine.js';
-import { withCode } from '../../support/thrown-errors.js';
+import { command, Id, tables } from '../../support/state-machines/task-machine.js';
+import { withCode } from '../../support/assertions/thrown-errors.js';
 
 it('createFsm rejects invalid options and commands', () => {
   const expectRejected = (options: object) =>

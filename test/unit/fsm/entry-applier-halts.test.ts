@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 
 import { createFsm, type Entry } from '../../../src/entries/fsm.js';
 import { MemoirError } from '../../../src/entries/index.js';
-import { command, machine, put, tables } from '../../support/row-machine.js';
-import { withCode } from '../../support/thrown-errors.js';
+import { command, machine, put, tables } from '../../support/state-machines/row-machine.js';
+import { withCode } from '../../support/assertions/thrown-errors.js';
 
 describe('a stack overflow', () => {
   const deep = (n: number): number => (n === 0 ? 0 : 1 + deep(n - 1));

@@ -2,10 +2,10 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { commandOn, createFsm } from '../../../src/entries/fsm.js';
-import { machine } from '../../support/row-machine.js';
-import { command, entryOf, Id, tables, taskMachine } from '../../support/task-machine.js';
-import { withCode } from '../../support/thrown-errors.js';
-import { errorOf } from '../../support/thrown-errors.js';
+import { machine } from '../../support/state-machines/row-machine.js';
+import { command, entryOf, Id, tables, taskMachine } from '../../support/state-machines/task-machine.js';
+import { withCode } from '../../support/assertions/thrown-errors.js';
+import { errorOf } from '../../support/assertions/thrown-errors.js';
 
 describe('apply', () => {
   it('returns an answer and appends one batch for each entry, even if the command is rejected', () => {

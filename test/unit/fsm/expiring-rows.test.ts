@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { table } from '../../../src/entries/index.js';
 import { commandOn, createFsm, Rejection } from '../../../src/entries/fsm.js';
-import { errorOf } from '../../support/thrown-errors.js';
+import { errorOf } from '../../support/assertions/thrown-errors.js';
 
 const Lock = t.strict({ name: t.string, until: t.number });
 const locks = table(Lock, { primaryKey: 'name', expires: 'until' });

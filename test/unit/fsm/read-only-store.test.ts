@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { createStore } from '../../../src/entries/index.js';
-import { tables, taskMachine } from '../../support/task-machine.js';
+import { tables, taskMachine } from '../../support/state-machines/task-machine.js';
 
 it('the store of a state machine has all methods of a store except those that write', () => {
   const fsm = taskMachine();

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { createFsm, Rejection } from '../../../src/entries/fsm.js';
 import { MemoirError } from '../../../src/entries/index.js';
-import { command, tables } from '../../support/row-machine.js';
+import { command, tables } from '../../support/state-machines/row-machine.js';
 
 /** A machine whose command `fail` writes a row and then throws a value. */
 const throwing = (mode: 'development' | 'production', thrown: () => unknown) =>

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { projection, readSnapshot, table } from '../../../src/entries/index.js';
-import { bytesOf, machine, put, tables, type RowMachine } from '../../support/row-machine.js';
+import { bytesOf, machine, put, tables, type RowMachine } from '../../support/state-machines/row-machine.js';
 
 const Row = t.strict({ id: t.string, n: t.number });
 

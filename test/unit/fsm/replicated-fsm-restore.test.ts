@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, projection, readSnapshot, table } from '../../../src/entries/index.js';
-import { bytesOf, machine, put, tables, type RowMachine } from '../../support/row-machine.js';
-import { withCode } from '../../support/thrown-errors.js';
+import { bytesOf, machine, put, tables, type RowMachine } from '../../support/state-machines/row-machine.js';
+import { withCode } from '../../support/assertions/thrown-errors.js';
 
 const size = (fsm: RowMachine) => fsm.store.now().rows.size;
 

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { collect, concat } from '../../support/async-iterables.js';
-import { machine, put, type RowMachine } from '../../support/row-machine.js';
-import { entryOf, taskMachine } from '../../support/task-machine.js';
-import { withCode } from '../../support/thrown-errors.js';
+import { collect, concat } from '../../support/async/async-iterables.js';
+import { machine, put, type RowMachine } from '../../support/state-machines/row-machine.js';
+import { entryOf, taskMachine } from '../../support/state-machines/task-machine.js';
+import { withCode } from '../../support/assertions/thrown-errors.js';
 
 /** Errors thrown in subscribers, which would otherwise only be printed. */
 const errors: unknown[] = [];

@@ -12,8 +12,8 @@ import {
   setUp,
   snapshotOf,
   tables,
-} from '../../support/paying-machine.js';
-import { errorOf, rejectionOf } from '../../support/thrown-errors.js';
+} from '../../support/state-machines/paying-machine.js';
+import { errorOf, rejectionOf } from '../../support/assertions/thrown-errors.js';
 
 const ON = { streamsAsState: true };
 const formatOf = (bytes: Uint8Array) => /memoir\.format.(\d)/s.exec(new TextDecoder().decode(bytes))![1];

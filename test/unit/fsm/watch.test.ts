@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { bytesOf, machine, put, type RowMachine } from '../../support/row-machine.js';
-import { withCode } from '../../support/thrown-errors.js';
+import { bytesOf, machine, put, type RowMachine } from '../../support/state-machines/row-machine.js';
+import { withCode } from '../../support/assertions/thrown-errors.js';
 
 beforeEach(() => {
   vi.useFakeTimers();

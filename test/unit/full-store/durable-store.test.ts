@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { MemoirError, openStore, table, type DurableStore, type OpenOptions } from '../../../src/entries/index.js';
-import { MemoryMedium } from '../../support/memory-byte-log.js';
+import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
 
 const Item = t.strict({ id: t.string, n: t.number });
 const items = table(Item, { primaryKey: 'id', indexes: { byN: ['n'] } });

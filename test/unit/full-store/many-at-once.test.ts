@@ -11,8 +11,8 @@ import { TableState } from '../../../src/projections/tables/table-state.js';
 import { OwnTable } from '../../../src/features/async-transactions/own-writes.js';
 import { CommitQueue } from '../../../src/txn/commit/commit-queue.js';
 import { PendingEvents } from '../../../src/features/events/pending-events.js';
-import { callsOf, expectLinear } from '../../support/growth.js';
-import { MemoryMedium } from '../../support/memory-byte-log.js';
+import { callsOf, expectLinear } from '../../support/assertions/growth.js';
+import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
 
 const notes = table(t.strict({ id: t.Int, group: t.Int }), { primaryKey: 'id', indexes: { byGroup: ['group'] } });
 const options = { tables: { notes }, events: { Noted: t.strict({ id: t.Int }) } };

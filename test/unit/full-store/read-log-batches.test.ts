@@ -7,8 +7,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { openStore, readLog, storedDefinitions, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { SimulatedDisk } from '../../support/simulated-disk.js';
-import { SimulatedHost } from '../../support/simulated-host.js';
+import { SimulatedDisk } from '../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../support/logs/simulated-host.js';
 
 const older = { tasks: table(t.strict({ id: t.string, name: t.string, level: t.string }), { primaryKey: 'id' }) };
 const tables = { tasks: table(t.strict({ id: t.string, title: t.string, level: t.number }), { primaryKey: 'id' }) };

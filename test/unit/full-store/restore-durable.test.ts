@@ -11,7 +11,7 @@ import {
   type OpenOptions,
 } from '../../../src/entries/index.js';
 import { avro } from '../../../src/entries/avro.js';
-import { MemoryMedium } from '../../support/memory-byte-log.js';
+import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } });
 const tables = { items };

@@ -13,7 +13,7 @@ import {
   type Store,
   type Tables,
 } from '../../../src/entries/index.js';
-import { MemoryMedium } from '../../support/memory-byte-log.js';
+import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
 
 const Item = t.strict({ id: t.string, n: t.number });
 const items = table(Item, { primaryKey: 'id', indexes: { byN: ['n'] } });

@@ -8,7 +8,7 @@ import { createStore, MemoirError, openStore, projection, readSnapshot, table } 
 import type { BlockStore } from '../../../src/log/blocks/block-store.js';
 import { BatchEncoder } from '../../../src/log/format/batch-coder.js';
 import { sharedLog, type SharedLogOptions } from '../../../src/log/blocks/shared-log.js';
-import { BlockMedium } from '../../support/memory-block-store.js';
+import { BlockMedium } from '../../support/logs/memory-block-store.js';
 
 const accounts = table(t.strict({ id: t.string, balance: t.number }), { primaryKey: 'id' });
 const notes = table(t.strict({ no: t.number, text: t.string }), { primaryKey: 'no' });

@@ -7,8 +7,8 @@ import { describe, expect, it } from 'vitest';
 import { MemoirError, openStore, table } from '../../../src/entries/index.js';
 import type { BlockStore } from '../../../src/log/blocks/block-store.js';
 import { sharedLog } from '../../../src/log/blocks/shared-log.js';
-import { TestRandom } from '../../support/test-random.js';
-import { BlockMedium, type BlockFaults } from '../../support/memory-block-store.js';
+import { TestRandom } from '../../support/random/test-random.js';
+import { BlockMedium, type BlockFaults } from '../../support/logs/memory-block-store.js';
 
 const tables = {
   counts: table(t.strict({ id: t.string, count: t.number }), { primaryKey: 'id' }),

@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { MemoirError, openStore, table } from '../../../src/entries/index.js';
 import type { BlockStore } from '../../../src/log/blocks/block-store.js';
 import { sharedLog, type SharedLogOptions } from '../../../src/log/blocks/shared-log.js';
-import { BlockMedium } from '../../support/memory-block-store.js';
+import { BlockMedium } from '../../support/logs/memory-block-store.js';
 
 const tables = {
   accounts: table(t.strict({ id: t.string, balance: t.number }), {

@@ -6,8 +6,8 @@ import { count, groupBy, sum } from '../../../src/entries/folds.js';
 import { bytes, createStore, date, effects, event, openReplica, openStore, table } from '../../../src/entries/index.js';
 import { readSnapshot, valueProjection, type MemoirError } from '../../../src/entries/index.js';
 import { sharedLog } from '../../../src/entries/log-shared.js';
-import { BlockMedium } from '../../support/memory-block-store.js';
-import { errorOf } from '../../support/thrown-errors.js';
+import { BlockMedium } from '../../support/logs/memory-block-store.js';
+import { errorOf } from '../../support/assertions/thrown-errors.js';
 
 const Loan = t.strict({ shelf: t.string, no: t.number, due: date, scan: bytes, tags: t.array(t.string) });
 const loans = table(Loan, { primaryKey: ['shelf', 'no'] });

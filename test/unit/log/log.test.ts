@@ -6,7 +6,7 @@ import type { AnyBatch } from '../../../src/log/batch.js';
 import type { Log } from '../../../src/log/log.js';
 import { MemoryLog } from '../../../src/log/memory/memory-log.js';
 import { platform } from '../../../src/platform/platform.js';
-import { errorOf } from '../../support/thrown-errors.js';
+import { errorOf } from '../../support/assertions/thrown-errors.js';
 
 /** Tests that every implementation of `Log` has to pass. `make` returns an empty log. */
 function logContract(name: string, make: (lineage: string) => Log): void {

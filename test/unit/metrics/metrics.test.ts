@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { createStore, effects, table, type StoreOptions } from '../../../src/entries/index.js';
 import { commandOn, createFsm } from '../../../src/entries/fsm.js';
 import { metrics, type MeasuredStore } from '../../../src/entries/metrics.js';
-import { parsePrometheus } from '../../support/prometheus-parser.js';
+import { parsePrometheus } from '../../support/assertions/prometheus-parser.js';
 
 const tasks = table(t.strict({ id: t.Int, queue: t.string }), {
   primaryKey: 'id',

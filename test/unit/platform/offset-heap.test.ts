@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { OffsetHeap } from '../../../src/platform/offset-heap.js';
 import { seededRandom } from '../../../src/txn/seeded-random.js';
-import { expectLinear } from '../../support/growth.js';
+import { expectLinear } from '../../support/assertions/growth.js';
 
 it('has the lowest offset and the order of insertion after any additions and deletions', () => {
   const random = seededRandom('heap');

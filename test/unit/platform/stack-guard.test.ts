@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { commandOn, createFsm } from '../../../src/entries/fsm.js';
 import { createStore, isStackFull, table, type MemoirError } from '../../../src/entries/index.js';
-import { nearStackLimit } from '../../support/stack-limit.js';
+import { nearStackLimit } from '../../support/assertions/stack-limit.js';
 
 const Row = t.strict({ id: t.string, name: t.string, n: t.number, tags: t.readonlyArray(t.string) });
 const tables = {

@@ -4,7 +4,7 @@ import { z } from 'zod';
 
 import { Rejection } from '../../../src/entries/fsm.js';
 import { appliedSequence } from '../../../src/fsm/session-tables.js';
-import { add, bankCommands, command, open, queue, results, servedBank } from '../../support/served-bank.js';
+import { add, bankCommands, command, open, queue, results, servedBank } from '../../support/servers/served-bank.js';
 
 const DAY = 86_400_000;
 

@@ -21,7 +21,7 @@ import {
   results,
   servedBank,
   servedTables,
-} from '../../support/served-bank.js';
+} from '../../support/servers/served-bank.js';
 
 const commands = {
   ...bankCommands,

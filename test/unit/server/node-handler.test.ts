@@ -6,8 +6,8 @@ import { describe, expect, it } from 'vitest';
 
 import { nodeHandler } from '../../../src/entries/server-node.js';
 import type { RequestHead } from '../../../src/entries/server.js';
-import { listen } from '../../support/listen.js';
-import { jsonOf, postRequest, servedBank, servedStream } from '../../support/served-bank.js';
+import { listen } from '../../support/network/listen.js';
+import { jsonOf, postRequest, servedBank, servedStream } from '../../support/servers/served-bank.js';
 
 const echo = { id: '1', name: 'echo', input: ['grüß', { $date: 5 }] };
 

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { bytes, date } from '../../../src/entries/index.js';
-import { bankCommands, command, jsonOf, servedBank } from '../../support/served-bank.js';
+import { bankCommands, command, jsonOf, servedBank } from '../../support/servers/served-bank.js';
 
 const Tree: t.Mixed = t.recursion('Tree', () => t.strict({ size: t.Int, children: t.array(Tree) }));
 const Folder = z.object({

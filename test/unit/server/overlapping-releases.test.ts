@@ -5,9 +5,9 @@ import { commandOn } from '../../../src/entries/fsm.js';
 import { decideOn, decider, projection } from '../../../src/entries/index.js';
 import { sharedLog } from '../../../src/entries/log-shared.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
-import { BlockMedium } from '../../support/memory-block-store.js';
-import { emit, openRelease, put, rowsWith, type Release } from '../../support/releases.js';
-import { poster, queue } from '../../support/served-bank.js';
+import { BlockMedium } from '../../support/logs/memory-block-store.js';
+import { emit, openRelease, put, rowsWith, type Release } from '../../support/stores/releases.js';
+import { poster, queue } from '../../support/servers/served-bank.js';
 
 const jobs = rowsWith();
 const copies = rowsWith();

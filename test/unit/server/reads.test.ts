@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { host } from '../../../src/server/host.js';
 import { Turns } from '../../../src/server/reads/turns.js';
-import { deskAccess, deskStore, seen, servedDesk, ticket } from '../../support/served-desk.js';
+import { deskAccess, deskStore, seen, servedDesk, ticket } from '../../support/servers/served-desk.js';
 
 type Agent = { id: string; team?: string };
 

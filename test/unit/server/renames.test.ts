@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { createStore, table } from '../../../src/entries/index.js';
 import { describeTable } from '../../../src/protocol/definitions.js';
 import { queryOn, type Query } from '../../../src/entries/query.js';
-import { deploy, openTab } from '../../support/deployments.js';
-import { watch } from '../../support/synced-desk.js';
+import { deploy, openTab } from '../../support/servers/deployments.js';
+import { watch } from '../../support/servers/synced-desk.js';
 
 const people = table(t.strict({ id: t.string, nick: t.string, pay: t.number }), { primaryKey: 'id' });
 const cards = table(t.strict({ no: t.number, title: t.string, by: t.string }), {

@@ -12,7 +12,7 @@ import {
   queue,
   servedBank,
   servedStream,
-} from '../../support/served-bank.js';
+} from '../../support/servers/served-bank.js';
 
 const echo = { id: '1', name: 'echo', input: 1 };
 

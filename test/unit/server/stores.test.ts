@@ -12,8 +12,8 @@ import { fileLog } from '../../../src/entries/log-file.js';
 import { sharedLog } from '../../../src/log/blocks/shared-log.js';
 import { nodeHandler } from '../../../src/entries/server-node.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
-import { listen } from '../../support/listen.js';
-import { BlockMedium } from '../../support/memory-block-store.js';
+import { listen } from '../../support/network/listen.js';
+import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import {
   add,
   authenticate,
@@ -24,7 +24,7 @@ import {
   results,
   servedBank,
   servedTables,
-} from '../../support/served-bank.js';
+} from '../../support/servers/served-bank.js';
 
 function folder() {
   const dir = mkdtempSync(join(tmpdir(), 'memoir-served-'));

@@ -9,8 +9,8 @@ import { commandOn, createFsm } from '../../../src/entries/fsm.js';
 import { bytes, createStore, date, openStore, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
-import { authenticate } from '../../support/served-bank.js';
-import { callerOf } from '../../support/served-desk.js';
+import { authenticate } from '../../support/servers/served-bank.js';
+import { callerOf } from '../../support/servers/served-desk.js';
 
 const tables = { files: table(t.strict({ id: t.bigint, at: date, data: bytes }), { primaryKey: 'id' }) };
 const file = (id: number) => ({ id: BigInt(id), at: new Date(id), data: Uint8Array.of(id) });

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { signerOf } from '../../../src/protocol/signature.js';
 import { HEARTBEAT_MS } from '../../../src/protocol/sync.js';
 import { Channel } from '../../../src/server/sync/channel.js';
-import { deskAccess, deskStore, seen, servedDesk, ticket } from '../../support/served-desk.js';
+import { deskAccess, deskStore, seen, servedDesk, ticket } from '../../support/servers/served-desk.js';
 
 const TICKETS = { from: 'tickets' };
 const COUNT = { from: 'tickets', measures: { n: 'count' } };

@@ -7,10 +7,10 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import type { Entry } from '../../../src/entries/fsm.js';
 import { fsmContract, type Check } from '../../../src/entries/testing.js';
-import { bundleScript } from '../../support/bundle-script.js';
-import { create, createWithPid } from '../../support/contract-machine.js';
-import { payingMachine } from '../../support/paying-machine.js';
-import * as clockReadingMachines from '../../support/clock-reading-machines.js';
+import { bundleScript } from '../../support/processes/bundle-script.js';
+import { create, createWithPid } from '../../support/state-machines/contract-machine.js';
+import { payingMachine } from '../../support/state-machines/paying-machine.js';
+import * as clockReadingMachines from '../../support/state-machines/clock-reading-machines.js';
 
 type Machine = ReturnType<typeof create>;
 
@@ -20,7 +20,7 @@ const commands = {
   drop: fc.record({ id }),
 };
 const otherProcess = {
-  module: new URL('../../support/contract-machine.ts', import.meta.url),
+  module: new URL('../../support/state-machines/contract-machine.ts', import.meta.url),
   execArgv: ['--import', 'tsx'],
 };
 const dir = mkdtempSync(join(tmpdir(), 'memoir-machines-'));
@@ -139,7 +139,10 @@ describe('the contract fails if', () => {
   it.each(Object.entries(clockReadingMachines))(
     'the module kept a reference to a clock when it was loaded: %s',
     async (name, createMachine) => {
-      const module = await (clockReaders ??= bundleScript('test/support/clock-reading-machines.ts', dir));
+      const module = await (clockReaders ??= bundleScript(
+        'test/support/state-machines/clock-reading-machines.ts',
+        dir,
+      ));
       const checks = fsmContract({
         create: createMachine,
         commands,

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { createStore, MemoirError, table, type StoreOptions, type ViewOf } from '../../../src/entries/index.js';
-import { TestRandom } from '../../support/test-random.js';
+import { TestRandom } from '../../support/random/test-random.js';
 
 // One test for each known isolation anomaly, then random writes compared with a model, with views held open.
 // Transfers between the tables keep the total at 100.

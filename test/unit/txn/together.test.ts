@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, table } from '../../../src/entries/index.js';
-import { machine, put } from '../../support/row-machine.js';
+import { machine, put } from '../../support/state-machines/row-machine.js';
 
 const rows = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } });
 const open = () => createStore({ tables: { rows }, keep: { batches: 3 } });

@@ -11,7 +11,7 @@ import { MemoryCommitter } from '../../../src/txn/commit/committer.js';
 import { StoreMetadata } from '../../../src/txn/metadata/store-metadata.js';
 import { NO_OPTIONS } from '../../../src/txn/transaction-runner.js';
 import { PublicTransaction } from '../../../src/txn/transaction.js';
-import { errorOf } from '../../support/thrown-errors.js';
+import { errorOf } from '../../support/assertions/thrown-errors.js';
 
 const Item = t.strict({ id: t.string, until: t.number });
 const tables = { items: table(Item, { primaryKey: 'id' }) };

@@ -17,7 +17,7 @@ import {
 } from '../../../src/entries/index.js';
 import { fileLog, type FileLogOptions } from '../../../src/entries/log-file.js';
 import { goldenTables } from '../../golden/history.js';
-import { root } from '../../support/repository.js';
+import { root } from '../../support/repository/repository.js';
 
 const tables = { items: table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' }) };
 

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, table, type StoreOptions, type Transaction } from '../../../src/entries/index.js';
-import { errorOf } from '../../support/thrown-errors.js';
+import { errorOf } from '../../support/assertions/thrown-errors.js';
 
 const tables = {
   accounts: table(t.readonly(t.strict({ id: t.string, email: t.string, balance: t.Int })), {

@@ -7,12 +7,12 @@ import { logArguments, readCommits } from '../../../../examples/git-time-machine
 import { openRepository, readLine, resolveCommit } from '../../../../examples/git-time-machine/git-repository.js';
 import { runGit, streamGit } from '../../../../examples/git-time-machine/git.js';
 import { LogParser } from '../../../../examples/git-time-machine/log-parser.js';
-import { bigRepository } from '../../../support/git-big-repository.js';
-import { FastImport, git, initRepository } from '../../../support/git-fast-import.js';
-import { fixtureRepository } from '../../../support/git-fixture.js';
-import { temporaryFolder } from '../../../support/git-folders.js';
-import { collect } from '../../../support/async-iterables.js';
-import { expectTreesOf } from '../../../support/git-tree-fold.js';
+import { bigRepository } from '../../../support/git/git-big-repository.js';
+import { FastImport, git, initRepository } from '../../../support/git/git-fast-import.js';
+import { fixtureRepository } from '../../../support/git/git-fixture.js';
+import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { collect } from '../../../support/async/async-iterables.js';
+import { expectTreesOf } from '../../../support/git/git-tree-fold.js';
 
 const folder = temporaryFolder();
 

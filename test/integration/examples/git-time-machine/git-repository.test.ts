@@ -6,11 +6,11 @@ import { readCommits } from '../../../../examples/git-time-machine/git-log.js';
 import { openRepository, resolveCommit } from '../../../../examples/git-time-machine/git-repository.js';
 import { parseInstant } from '../../../../examples/git-time-machine/instant.js';
 import { formatTree } from '../../../../examples/git-time-machine/ls-tree.js';
-import { git, initRepository } from '../../../support/git-fast-import.js';
-import { fixtureRepository } from '../../../support/git-fixture.js';
-import { temporaryFolder } from '../../../support/git-folders.js';
-import { collect } from '../../../support/async-iterables.js';
-import { applyChanges, expectSameBytes, type Tree } from '../../../support/git-tree-fold.js';
+import { git, initRepository } from '../../../support/git/git-fast-import.js';
+import { fixtureRepository } from '../../../support/git/git-fixture.js';
+import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { collect } from '../../../support/async/async-iterables.js';
+import { applyChanges, expectSameBytes, type Tree } from '../../../support/git/git-tree-fold.js';
 
 const folder = temporaryFolder();
 

@@ -14,13 +14,13 @@ import { differences, historyOf, tree } from '../../../../examples/git-time-mach
 import { loadRecordedHistory } from '../../../../examples/git-time-machine/recorded-history.js';
 import { TimeMachine } from '../../../../examples/git-time-machine/time-machine.js';
 import { verifyTrees } from '../../../../examples/git-time-machine/verify.js';
-import { bundleScript } from '../../../support/bundle-script.js';
-import { bigRepository } from '../../../support/git-big-repository.js';
-import { FastImport, git, initRepository } from '../../../support/git-fast-import.js';
-import { fixtureRepository } from '../../../support/git-fixture.js';
-import { temporaryFolder } from '../../../support/git-folders.js';
-import { expectSameBytes } from '../../../support/git-tree-fold.js';
-import { root } from '../../../support/repository.js';
+import { bundleScript } from '../../../support/processes/bundle-script.js';
+import { bigRepository } from '../../../support/git/git-big-repository.js';
+import { FastImport, git, initRepository } from '../../../support/git/git-fast-import.js';
+import { fixtureRepository } from '../../../support/git/git-fixture.js';
+import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { expectSameBytes } from '../../../support/git/git-tree-fold.js';
+import { root } from '../../../support/repository/repository.js';
 
 const folder = temporaryFolder();
 

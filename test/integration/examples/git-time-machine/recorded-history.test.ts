@@ -5,9 +5,9 @@ import { expect, it } from 'vitest';
 import { readCommits } from '../../../../examples/git-time-machine/git-log.js';
 import { openRepository } from '../../../../examples/git-time-machine/git-repository.js';
 import { loadRecordedHistory, RECORDED_HISTORY } from '../../../../examples/git-time-machine/recorded-history.js';
-import { fixtureRepository } from '../../../support/git-fixture.js';
-import { temporaryFolder } from '../../../support/git-folders.js';
-import { collect } from '../../../support/async-iterables.js';
+import { fixtureRepository } from '../../../support/git/git-fixture.js';
+import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { collect } from '../../../support/async/async-iterables.js';
 
 const folder = temporaryFolder();
 

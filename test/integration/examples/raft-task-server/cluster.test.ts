@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { linearizable } from '../../../../src/entries/testing.js';
-import { ConcurrentClients, trafficLight } from '../../../support/raft-clients.js';
+import { ConcurrentClients, trafficLight } from '../../../support/state-machines/raft-clients.js';
 import { buildRaftd, Cluster, NAMES, type Name, type Response } from '../../../../examples/raft-task-server/cluster.js';
 
 // Tests the example with three nodes of hashicorp/raft. Each node is a Go process for Raft and a Node process for the

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
-import { root } from '../../../support/repository.js';
+import { root } from '../../../support/repository/repository.js';
 
-const SCRIPT = join(root, 'test/support/measure-batch-memory.ts');
+const SCRIPT = join(root, 'test/support/processes/measure-batch-memory.ts');
 
 it.each(['memory', 'log'])('a retained batch with an id takes at most 1.5 times its Avro size: %s', (where) => {
   const output = execFileSync(process.execPath, ['--expose-gc', '--import', 'tsx', SCRIPT, where], {

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { EtcdBlockStore } from '../../../../src/log/etcd/etcd-block-store.js';
-import { askEtcd } from '../../../support/ask-etcd.js';
-import { blockStoreContract, type BlockDatabase } from '../../../support/block-store-contract.js';
-import { DatabaseCluster } from '../../../support/database-cluster.js';
-import { lostConnections } from '../../../support/lost-connections.js';
-import { nodeFailures } from '../../../support/node-failures.js';
+import { askEtcd } from '../../../support/databases/ask-etcd.js';
+import { blockStoreContract, type BlockDatabase } from '../../../support/logs/block-store-contract.js';
+import { DatabaseCluster } from '../../../support/databases/database-cluster.js';
+import { lostConnections } from '../../../support/databases/lost-connections.js';
+import { nodeFailures } from '../../../support/databases/node-failures.js';
 
 interface Status {
   readonly header: { readonly member_id: string };

@@ -8,9 +8,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { EtcdBlockStore, type EtcdOptions } from '../../../../src/log/etcd/etcd-block-store.js';
-import { askEtcd } from '../../../support/ask-etcd.js';
-import { blocksOf, bytesOf, fill, filled } from '../../../support/block-store-contract.js';
-import { DatabaseCluster } from '../../../support/database-cluster.js';
+import { askEtcd } from '../../../support/databases/ask-etcd.js';
+import { blocksOf, bytesOf, fill, filled } from '../../../support/logs/block-store-contract.js';
+import { DatabaseCluster } from '../../../support/databases/database-cluster.js';
 
 const TOKEN_SECONDS = 1;
 

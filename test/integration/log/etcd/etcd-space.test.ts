@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest';
 
 import { EtcdBlockStore } from '../../../../src/log/etcd/etcd-block-store.js';
-import { askEtcd } from '../../../support/ask-etcd.js';
-import { bytesOf, fill, textOf } from '../../../support/block-store-contract.js';
-import { DatabaseCluster, type ClusterOptions } from '../../../support/database-cluster.js';
+import { askEtcd } from '../../../support/databases/ask-etcd.js';
+import { bytesOf, fill, textOf } from '../../../support/logs/block-store-contract.js';
+import { DatabaseCluster, type ClusterOptions } from '../../../support/databases/database-cluster.js';
 
 async function start(options?: ClusterOptions): Promise<DatabaseCluster> {
   const cluster = await DatabaseCluster.start('etcd', options);

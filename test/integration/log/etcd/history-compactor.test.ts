@@ -5,10 +5,10 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { openStore } from '../../../../src/entries/index.js';
 import { etcdLog } from '../../../../src/entries/log-etcd.js';
 import { EtcdBlockStore, type EtcdOptions } from '../../../../src/log/etcd/etcd-block-store.js';
-import { askEtcd } from '../../../support/ask-etcd.js';
-import { bytesOf, fill } from '../../../support/block-store-contract.js';
-import { observed, refused } from '../../../support/block-warnings.js';
-import { DatabaseCluster } from '../../../support/database-cluster.js';
+import { askEtcd } from '../../../support/databases/ask-etcd.js';
+import { bytesOf, fill } from '../../../support/logs/block-store-contract.js';
+import { observed, refused } from '../../../support/logs/block-warnings.js';
+import { DatabaseCluster } from '../../../support/databases/database-cluster.js';
 import { tables } from '../../../support/sharing/counters.js';
 
 let cluster: DatabaseCluster;

@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { fileLog } from 'memoir/log/file';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { collect } from '../../../support/async-iterables.js';
-import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
-import { TestProcesses } from '../../../support/test-processes.js';
+import { collect } from '../../../support/async/async-iterables.js';
+import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
+import { TestProcesses } from '../../../support/processes/test-processes.js';
 
 let processes: TestProcesses;
 beforeAll(async () => {
-  processes = await TestProcesses.open('test/support/file-log-writer.ts');
+  processes = await TestProcesses.open('test/support/processes/file-log-writer.ts');
 }, 60_000);
 afterAll(() => processes.remove());
 

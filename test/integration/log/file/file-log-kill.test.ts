@@ -4,16 +4,16 @@ import { fileLog } from 'memoir/log/file';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { ByteReader } from '../../../../src/codecs/bytes/byte-reader.js';
-import { collect } from '../../../support/async-iterables.js';
-import { randomSeed } from '../../../support/random-seed.js';
-import { TestProcesses } from '../../../support/test-processes.js';
-import { TestRandom } from '../../../support/test-random.js';
+import { collect } from '../../../support/async/async-iterables.js';
+import { randomSeed } from '../../../support/random/random-seed.js';
+import { TestProcesses } from '../../../support/processes/test-processes.js';
+import { TestRandom } from '../../../support/random/test-random.js';
 
 const ROUNDS = Number(process.env['MEMOIR_ROUNDS'] ?? 30);
 
 let processes: TestProcesses;
 beforeAll(async () => {
-  processes = await TestProcesses.open('test/support/file-log-writer.ts');
+  processes = await TestProcesses.open('test/support/processes/file-log-writer.ts');
 }, 60_000);
 afterAll(() => processes.remove());
 

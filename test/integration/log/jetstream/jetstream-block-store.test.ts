@@ -5,10 +5,10 @@ import { connect } from '@nats-io/transport-node';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { JetStreamBlockStore } from '../../../../src/log/jetstream/jetstream-block-store.js';
-import { blockStoreContract, type BlockDatabase } from '../../../support/block-store-contract.js';
-import { DatabaseCluster, natsVersion } from '../../../support/database-cluster.js';
-import { lostConnections } from '../../../support/lost-connections.js';
-import { nodeFailures } from '../../../support/node-failures.js';
+import { blockStoreContract, type BlockDatabase } from '../../../support/logs/block-store-contract.js';
+import { DatabaseCluster, natsVersion } from '../../../support/databases/database-cluster.js';
+import { lostConnections } from '../../../support/databases/lost-connections.js';
+import { nodeFailures } from '../../../support/databases/node-failures.js';
 
 let cluster: DatabaseCluster;
 beforeAll(async () => void (cluster = await DatabaseCluster.start('nats')), 60_000);

@@ -4,9 +4,9 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { JetStreamBlockStore } from '../../../../src/log/jetstream/jetstream-block-store.js';
 import type { JetStreamOptions } from '../../../../src/log/jetstream/jetstream-options.js';
-import { blocksOf, bytesOf, fill, filled } from '../../../support/block-store-contract.js';
-import { observed, refused } from '../../../support/block-warnings.js';
-import { DatabaseCluster } from '../../../support/database-cluster.js';
+import { blocksOf, bytesOf, fill, filled } from '../../../support/logs/block-store-contract.js';
+import { observed, refused } from '../../../support/logs/block-warnings.js';
+import { DatabaseCluster } from '../../../support/databases/database-cluster.js';
 
 let server: DatabaseCluster;
 let operator: NatsConnection;

@@ -2,8 +2,8 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { JetStreamBlockStore } from '../../../../src/log/jetstream/jetstream-block-store.js';
 import type { JetStreamOptions } from '../../../../src/log/jetstream/jetstream-options.js';
-import { blocksOf, bytesOf, fill, filled } from '../../../support/block-store-contract.js';
-import { DatabaseCluster } from '../../../support/database-cluster.js';
+import { blocksOf, bytesOf, fill, filled } from '../../../support/logs/block-store-contract.js';
+import { DatabaseCluster } from '../../../support/databases/database-cluster.js';
 
 async function open(cluster: DatabaseCluster, options?: Partial<JetStreamOptions>): Promise<JetStreamBlockStore> {
   const store = await JetStreamBlockStore.open({ name: 'log', servers: cluster.urls, ...options });

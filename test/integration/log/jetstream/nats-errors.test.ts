@@ -6,9 +6,9 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { JetStreamBlockStore } from '../../../../src/log/jetstream/jetstream-block-store.js';
 import type { JetStreamOptions } from '../../../../src/log/jetstream/jetstream-options.js';
-import { blocksOf, bytesOf, fill, filled } from '../../../support/block-store-contract.js';
-import { observed, refused } from '../../../support/block-warnings.js';
-import { DatabaseCluster, freePorts, type ClusterOptions } from '../../../support/database-cluster.js';
+import { blocksOf, bytesOf, fill, filled } from '../../../support/logs/block-store-contract.js';
+import { observed, refused } from '../../../support/logs/block-warnings.js';
+import { DatabaseCluster, freePorts, type ClusterOptions } from '../../../support/databases/database-cluster.js';
 
 const never = new AbortController().signal;
 const app = { user: 'app', pass: 'secret' };

@@ -3,10 +3,10 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 
 import { postgresLog } from '../../../../src/entries/log-postgres.js';
 import { PostgresBlockStore } from '../../../../src/log/postgres/postgres-block-store.js';
-import { blockStoreContract, blocksOf, bytesOf, fill, filled } from '../../../support/block-store-contract.js';
-import { testByteLog } from '../../../support/byte-log-contract.js';
-import { lostConnections } from '../../../support/lost-connections.js';
-import { PgBouncer, PostgresServer, sql } from '../../../support/postgres-server.js';
+import { blockStoreContract, blocksOf, bytesOf, fill, filled } from '../../../support/logs/block-store-contract.js';
+import { testByteLog } from '../../../support/logs/byte-log-contract.js';
+import { lostConnections } from '../../../support/databases/lost-connections.js';
+import { PgBouncer, PostgresServer, sql } from '../../../support/databases/postgres-server.js';
 import { sharedErasure } from '../../../support/sharing/shared-erasure.js';
 
 let server: PostgresServer;

@@ -10,10 +10,10 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 
 import { openStore, table } from '../../../../src/entries/index.js';
 import { postgresLog, type PostgresLogOptions } from '../../../../src/entries/log-postgres.js';
-import { freePorts } from '../../../support/database-cluster.js';
-import { LossyProxy } from '../../../support/lossy-proxy.js';
-import { PgBouncer, PostgresServer, sql } from '../../../support/postgres-server.js';
-import { root } from '../../../support/repository.js';
+import { freePorts } from '../../../support/databases/database-cluster.js';
+import { LossyProxy } from '../../../support/databases/lossy-proxy.js';
+import { PgBouncer, PostgresServer, sql } from '../../../support/databases/postgres-server.js';
+import { root } from '../../../support/repository/repository.js';
 
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const REWOUND = expect.objectContaining({ code: 'LineageChanged', reason: 'LogRewound' });

@@ -2,16 +2,16 @@ import { join } from 'node:path';
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { EventReceiver } from '../../../support/event-receiver.js';
-import { CONCURRENCY, openSender } from '../../../support/event-sender.js';
-import { TestProcesses } from '../../../support/test-processes.js';
+import { EventReceiver } from '../../../support/effects/event-receiver.js';
+import { CONCURRENCY, openSender } from '../../../support/effects/event-sender.js';
+import { TestProcesses } from '../../../support/processes/test-processes.js';
 
 const ROUNDS = Number(process.env['MEMOIR_ROUNDS'] ?? 12);
 
 let processes: TestProcesses;
 let receiver: EventReceiver;
 beforeAll(async () => {
-  processes = await TestProcesses.open('test/support/effect-process.ts');
+  processes = await TestProcesses.open('test/support/processes/effect-process.ts');
   receiver = await EventReceiver.listen(join(processes.dir, 'log.socket'));
 }, 60_000);
 afterAll(async () => {

@@ -4,13 +4,13 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { openStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
-import { crashTables, ExpectedStates } from '../../../support/crash-workload.js';
-import { TestProcesses } from '../../../support/test-processes.js';
+import { crashTables, ExpectedStates } from '../../../support/processes/crash-workload.js';
+import { TestProcesses } from '../../../support/processes/test-processes.js';
 
 let processes: TestProcesses;
 let dir: string;
 beforeAll(async () => {
-  processes = await TestProcesses.open('test/support/store-writer.ts');
+  processes = await TestProcesses.open('test/support/processes/store-writer.ts');
   dir = join(processes.dir, 'log');
 }, 60_000);
 afterAll(() => processes.remove());

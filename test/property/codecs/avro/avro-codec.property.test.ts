@@ -17,7 +17,7 @@ import { avroTypeName, namedShapes, type NamedShapes } from '../../../../src/cod
 import { plainToJson } from '../../../../src/codecs/values/plain-json.js';
 import { avroName } from '../../../../src/codecs/shapes/avro-names.js';
 import type { Shape } from '../../../../src/codecs/shapes/shape.js';
-import { checkSchemaResolution } from '../../../support/schema-resolution-properties.js';
+import { checkSchemaResolution } from '../../../support/codecs/schema-resolution-properties.js';
 import {
   checkRoundTrip,
   shapedRows,
@@ -26,8 +26,8 @@ import {
   checkBothEncodingsOfTexts,
   checkCanonicalBytes,
   encodeRow,
-} from '../../../support/row-codec-properties.js';
-import { runs } from '../../../support/runs.js';
+} from '../../../support/codecs/row-codec-properties.js';
+import { runs } from '../../../support/setup/runs.js';
 
 describe('rows encoded as Avro', () => {
   it('decode to equal rows', () => checkRoundTrip(avro));

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { fromBase64Url, toBase64Url } from '../../../../src/codecs/bytes/base64url.js';
-import { runs } from '../../../support/runs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 describe('fromBase64Url', () => {
   it('decodes the result of toBase64Url to the same bytes', () => {

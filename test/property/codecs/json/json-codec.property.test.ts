@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 import { ByteReader } from '../../../../src/codecs/bytes/byte-reader.js';
 import { json } from '../../../../src/codecs/json/json-codec.js';
-import { checkSchemaResolution } from '../../../support/schema-resolution-properties.js';
+import { checkSchemaResolution } from '../../../support/codecs/schema-resolution-properties.js';
 import {
   checkRoundTrip,
   shapedRows,
@@ -15,8 +15,8 @@ import {
   checkBothEncodingsOfTexts,
   checkCanonicalBytes,
   encodeRow,
-} from '../../../support/row-codec-properties.js';
-import { runs } from '../../../support/runs.js';
+} from '../../../support/codecs/row-codec-properties.js';
+import { runs } from '../../../support/setup/runs.js';
 
 describe('rows encoded as JSON', () => {
   it('decode to equal rows', () => checkRoundTrip(json));

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 
 import { ByteWriter } from '../../../../src/codecs/bytes/byte-writer.js';
 import { writeJsonNumber, writeJsonString } from '../../../../src/codecs/json/json-scalars.js';
-import { codePoint } from '../../../support/code-points.js';
-import { texts } from '../../../support/random-codecs.js';
-import { runs } from '../../../support/runs.js';
+import { codePoint } from '../../../support/random/code-points.js';
+import { texts } from '../../../support/codecs/random-codecs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 

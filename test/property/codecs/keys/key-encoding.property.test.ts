@@ -15,8 +15,8 @@ import {
   type KeyPart,
 } from '../../../../src/codecs/keys/key.js';
 import { MemoirError } from '../../../../src/platform/errors.js';
-import { codePoint } from '../../../support/code-points.js';
-import { runs } from '../../../support/runs.js';
+import { codePoint } from '../../../support/random/code-points.js';
+import { runs } from '../../../support/setup/runs.js';
 
 /** The first and last characters of the ranges that UTF-8 and UTF-16 encode differently, by code point. */
 const CHARACTERS = Array.from(

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { avroName } from '../../../../src/codecs/shapes/avro-names.js';
-import { runs } from '../../../support/runs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 describe('avroName', () => {
   it('returns a valid Avro name, which is different for each string', () => {

@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 
 import { ByteWriter } from '../../../../src/codecs/bytes/byte-writer.js';
 import { writeCanonical } from '../../../../src/codecs/values/canonical-bytes.js';
-import { NAMES, fromPairs, plain } from '../../../support/random-codecs.js';
-import { runs } from '../../../support/runs.js';
+import { NAMES, fromPairs, plain } from '../../../support/codecs/random-codecs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 function canonical(value: unknown): Uint8Array {
   const to = new ByteWriter(1);

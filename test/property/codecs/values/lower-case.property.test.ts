@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { lowerCase } from '../../../../src/codecs/values/lower-case.js';
-import { codePoint } from '../../../support/code-points.js';
-import { runs } from '../../../support/runs.js';
+import { codePoint } from '../../../support/random/code-points.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const character = fc.oneof(
   codePoint,

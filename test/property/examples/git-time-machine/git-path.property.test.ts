@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { bytesToPath, pathToBytes } from '../../../../examples/git-time-machine/git-path.js';
-import { codePoint } from '../../../support/code-points.js';
+import { codePoint } from '../../../support/random/code-points.js';
 
 /** Includes the private-use range that represents single bytes, U+F780 to U+F7FF, and its neighbours. */
 const character = fc.constantFrom(

@@ -17,8 +17,8 @@ import {
 } from '../../../../src/entries/index.js';
 import { linearizable, type Operation } from '../../../../src/entries/testing.js';
 import { ReadCheck } from '../../../../src/features/async-transactions/read-check.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { runs } from '../../../support/runs.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const items = table(t.strict({ id: t.string, n: t.Int, code: t.Int }), {
   primaryKey: 'id',

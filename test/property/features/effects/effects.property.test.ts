@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, MemoirError, readSnapshot, type VerifiedSnapshot } from '../../../../src/entries/index.js';
-import { events, mailsTo, settle, tables } from '../../../support/mail-effects.js';
-import { runs } from '../../../support/runs.js';
+import { events, mailsTo, settle, tables } from '../../../support/effects/mail-effects.js';
+import { runs } from '../../../support/setup/runs.js';
 
 /** Further attempts after the first. */
 const RETRIES = 1;

@@ -14,7 +14,7 @@ import { avro } from '../../../../src/entries/avro.js';
 import { json, openReplica, openStore, projection, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import type { AnyBatch } from '../../../../src/log/batch.js';
-import { runs } from '../../../support/runs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const Person = t.strict({ id: t.string, email: t.string, age: t.Int });
 const people = table(Person, { primaryKey: 'id', indexes: { byEmail: ['email'] } });

@@ -13,8 +13,8 @@ import { expect, it } from 'vitest';
 import { count, groupBy, topN } from '../../../../src/entries/folds.js';
 import { createStore, MemoirError, openStore, projection, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
-import { fastDisk } from '../../../support/fast-disk.js';
-import { runs } from '../../../support/runs.js';
+import { fastDisk } from '../../../support/logs/fast-disk.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const Person = t.strict({ id: t.string, city: t.string, secret: t.string, score: t.Int });
 const people = table(Person, { primaryKey: 'id', indexes: { byScore: ['score'] } });

@@ -8,7 +8,7 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { createStore, decideOn, decider, MemoirError, table, type FactOf } from '../../../../src/entries/index.js';
-import { runs } from '../../../support/runs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Added: t.strict({ n: t.Int }), Emptied: t.strict({}) };

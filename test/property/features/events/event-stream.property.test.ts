@@ -8,8 +8,8 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { MemoirError, openStore, table, type DurableStore, type StreamRange } from '../../../../src/entries/index.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { runs } from '../../../support/runs.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const tables = { items: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Counted: t.strict({ n: t.Int }), Named: t.strict({ name: t.string }) };

@@ -18,8 +18,8 @@ import {
   type Transaction,
   type View,
 } from '../../../../src/entries/index.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { runs } from '../../../support/runs.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const Item = t.intersection([
   t.strict({ id: t.string, rank: t.number, tags: t.array(t.string) }),

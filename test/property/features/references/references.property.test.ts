@@ -11,7 +11,7 @@ import { expect, it } from 'vitest';
 
 import { createStore, MemoirError, openReplica, table, type OnDelete } from '../../../../src/entries/index.js';
 import { sizeOf } from '../../../../src/codecs/values/plain-data.js';
-import { runs } from '../../../support/runs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const names = ['customer', 'agent', 'follows'] as const;
 type Name = (typeof names)[number];

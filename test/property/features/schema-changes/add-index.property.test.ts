@@ -8,8 +8,8 @@ import * as t from 'io-ts';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
 import { createStore, MemoirError, table } from '../../../../src/entries/index.js';
-import { runs } from '../../../support/runs.js';
-import { SHORT_SLICES, pauseBetweenSlices, runNextSlices } from '../../../support/time-slices.js';
+import { runs } from '../../../support/setup/runs.js';
+import { SHORT_SLICES, pauseBetweenSlices, runNextSlices } from '../../../support/async/time-slices.js';
 
 const Item = t.intersection([
   t.strict({ id: t.Int, rank: t.number, tags: t.array(t.string) }),

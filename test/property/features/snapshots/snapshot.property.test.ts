@@ -7,7 +7,7 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { bytes, createStore, date, readSnapshot, table, type Store } from '../../../../src/entries/index.js';
-import { runs } from '../../../support/runs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const Item = t.intersection([
   t.type({ id: t.string, rank: t.number, tags: t.array(t.string) }),

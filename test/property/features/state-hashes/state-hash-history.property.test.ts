@@ -14,8 +14,8 @@ import { expect, it } from 'vitest';
 import { avro } from '../../../../src/entries/avro.js';
 import { openStore, readSnapshot, table, type DurableStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
-import { fastDisk } from '../../../support/fast-disk.js';
-import { runs } from '../../../support/runs.js';
+import { fastDisk } from '../../../support/logs/fast-disk.js';
+import { runs } from '../../../support/setup/runs.js';
 
 type Row = Readonly<Record<string, unknown>>;
 

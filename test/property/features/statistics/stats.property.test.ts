@@ -7,7 +7,7 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { createStore, table } from '../../../../src/entries/index.js';
-import { runs } from '../../../support/runs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const Item = t.strict({ id: t.Int, rank: t.number, tags: t.array(t.string) });
 const items = table(Item, {

@@ -13,7 +13,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, MemoirError, projection, table, type Store } from '../../../../src/entries/index.js';
-import { runs } from '../../../support/runs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const people = table(t.strict({ id: t.string, seat: t.number }), {
   primaryKey: 'id',

@@ -7,7 +7,7 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { openStore, table, upgrade } from '../../../../src/entries/index.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const OldPerson = t.strict({ id: t.Int, name: t.string, tags: t.array(t.string) });
 type OldPerson = t.TypeOf<typeof OldPerson>;

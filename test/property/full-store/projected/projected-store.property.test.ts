@@ -19,9 +19,9 @@ import {
   type Folded,
   type Missing,
   type FoldFaults,
-} from '../../../support/following-projections.js';
-import { base, events, totals } from '../../../support/order-projections.js';
-import { runs } from '../../../support/runs.js';
+} from '../../../support/stores/following-projections.js';
+import { base, events, totals } from '../../../support/stores/order-projections.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const order = fc.record({
   id: fc.constantFrom('o1', 'o2', 'o3', 'o4'),

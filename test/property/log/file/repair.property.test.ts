@@ -9,11 +9,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { bodiesAfter, collect, schemaOf } from '../../../support/byte-log-contract.js';
-import { runs } from '../../../support/runs.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
-import { snapshotBytes } from '../../../support/snapshot-bytes.js';
+import { bodiesAfter, collect, schemaOf } from '../../../support/logs/byte-log-contract.js';
+import { runs } from '../../../support/setup/runs.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
+import { snapshotBytes } from '../../../support/logs/snapshot-bytes.js';
 
 const pathOf = (kind: 'log' | 'snapshot', offset: number): string =>
   `log/${kind}-${String(offset).padStart(16, '0')}.avro`;

@@ -5,7 +5,7 @@ import {
   checkBatchRoundTrip,
   checkBatchesAfterSchemaChange,
   checkDamagedBatches,
-} from '../../../support/batch-codec-properties.js';
+} from '../../../support/codecs/batch-codec-properties.js';
 
 describe('batches encoded as JSON', () => {
   it('decode to equal batches, and equal batches have equal bytes', () => checkBatchRoundTrip(json));

@@ -8,8 +8,8 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { createStore, MemoirError, openStore, readSnapshot, table } from '../../../../src/entries/index.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { runs } from '../../../support/runs.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const Old = t.strict({ id: t.string, name: t.string });
 type Old = t.TypeOf<typeof Old>;

@@ -7,8 +7,8 @@ import { expect, it } from 'vitest';
 import { encodeKey } from '../../../../src/codecs/keys/key-encoding.js';
 import type { Key, KeyPart } from '../../../../src/codecs/keys/key.js';
 import { PREFIX_BYTES, encodePrefix } from '../../../../src/projections/indexes/tree/key-prefix.js';
-import { codePoint } from '../../../support/code-points.js';
-import { runs } from '../../../support/runs.js';
+import { codePoint } from '../../../support/random/code-points.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const text = fc.oneof(
   fc.string({ unit: fc.constantFrom('a', 'b', '\0', '\x7f', '\x80', 'é', '\u07ff', '\u0800', '\uffff', '😀') }),

@@ -8,7 +8,7 @@ import { expect, it } from 'vitest';
 
 import { createStore, table } from '../../../../src/entries/index.js';
 import { average, groupBy, sum } from '../../../../src/entries/folds.js';
-import { runs } from '../../../support/runs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const rows = table(t.strict({ id: t.number, of: t.string, n: t.number }), { primaryKey: 'id' });
 // The names of the measures might conflict with those of internal columns.

@@ -8,7 +8,7 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { createStore, table, type View } from '../../../../src/entries/index.js';
-import { runs } from '../../../support/runs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const Item = t.strict({ id: t.string, rank: t.number, name: t.string, tags: t.array(t.string) });
 type Item = t.TypeOf<typeof Item>;

@@ -1,8 +1,8 @@
 import type { EventLocation } from '../../../../src/log/archive.js';
 import type { AnyBatch, AnyEvent } from '../../../../src/log/batch.js';
 import { StreamIndex } from '../../../../src/features/events/stream-index.js';
-import { assertSame, testAgainstModel, type ModelTest } from '../../../support/model-test.js';
-import type { TestRandom } from '../../../support/test-random.js';
+import { assertSame, testAgainstModel, type ModelTest } from '../../../support/random/model-test.js';
+import type { TestRandom } from '../../../support/random/test-random.js';
 
 /** With more events, the floor rises faster. */
 const EVENTS_MAX = 8_000;

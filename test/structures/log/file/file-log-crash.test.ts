@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { FileLogSimulation, type Action, type SimulationOptions } from '../../../support/file-log-simulation.js';
-import { SECTOR, SimulatedDisk, type DiskFault } from '../../../support/simulated-disk.js';
+import { FileLogSimulation, type Action, type SimulationOptions } from '../../../support/logs/file-log-simulation.js';
+import { SECTOR, SimulatedDisk, type DiskFault } from '../../../support/logs/simulated-disk.js';
 
 // Runs fixed scripts with a crash or another fault at every call of the disk. `FileLogSimulation` checks the log after
 // each of them.

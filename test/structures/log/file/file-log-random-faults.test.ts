@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 
 import type { FileLogOptions } from '../../../../src/entries/log-file.js';
-import { FileLogSimulation, type Action } from '../../../support/file-log-simulation.js';
-import { randomSeed } from '../../../support/random-seed.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { TestRandom } from '../../../support/test-random.js';
+import { FileLogSimulation, type Action } from '../../../support/logs/file-log-simulation.js';
+import { randomSeed } from '../../../support/random/random-seed.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { TestRandom } from '../../../support/random/test-random.js';
 
 const LOGS = 60;
 

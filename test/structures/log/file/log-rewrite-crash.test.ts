@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
 import type { ByteLog, LogChange } from '../../../../src/log/byte-log.js';
-import { bodiesAfter, bodyOf, collect, schemaOf } from '../../../support/byte-log-contract.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
-import { snapshotBytes } from '../../../support/snapshot-bytes.js';
+import { bodiesAfter, bodyOf, collect, schemaOf } from '../../../support/logs/byte-log-contract.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
+import { snapshotBytes } from '../../../support/logs/snapshot-bytes.js';
 
 // Erases entries from a log with a crash or another fault at every call of the disk. Another process that opens the log
 // must find all entries as they were, or all of them without the erased texts, and then in no file.

@@ -1,7 +1,7 @@
 import type { AnyBatch } from '../../../../src/log/batch.js';
 import { MemoryLog } from '../../../../src/log/memory/memory-log.js';
-import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../support/model-test.js';
-import type { TestRandom } from '../../../support/test-random.js';
+import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../support/random/model-test.js';
+import type { TestRandom } from '../../../support/random/test-random.js';
 
 /**
  * Compares the log in memory with a list of batches: appends of up to several segments, invalid appends, reads within

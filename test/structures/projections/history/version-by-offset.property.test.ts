@@ -1,6 +1,6 @@
 import { VersionByOffset } from '../../../../src/projections/history/version-by-offset.js';
-import { assertSame, testAgainstModel, type ModelTest } from '../../../support/model-test.js';
-import type { TestRandom } from '../../../support/test-random.js';
+import { assertSame, testAgainstModel, type ModelTest } from '../../../support/random/model-test.js';
+import type { TestRandom } from '../../../support/random/test-random.js';
 
 /** Compares the index with lists of all versions and batch sizes, which are never trimmed. */
 class VersionByOffsetTest implements ModelTest {

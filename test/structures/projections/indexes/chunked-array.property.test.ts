@@ -1,6 +1,6 @@
 import { ChunkedArray } from '../../../../src/projections/indexes/chunked-array.js';
-import { assertSame, testAgainstModel, type ModelTest } from '../../../support/model-test.js';
-import type { TestRandom } from '../../../support/test-random.js';
+import { assertSame, testAgainstModel, type ModelTest } from '../../../support/random/model-test.js';
+import type { TestRandom } from '../../../support/random/test-random.js';
 
 class ChunkedArrayTest implements ModelTest {
   readonly #random: TestRandom;

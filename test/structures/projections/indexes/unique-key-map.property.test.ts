@@ -2,9 +2,9 @@ import { encodeKey } from '../../../../src/codecs/keys/key-encoding.js';
 import type { Key, KeyPart } from '../../../../src/codecs/keys/key.js';
 import { UniqueKeyMap } from '../../../../src/projections/indexes/unique-key-map.js';
 import { hashKey } from '../../../../src/projections/indexes/key-hash.js';
-import { KEY_GENERATORS, type KeyGenerator } from '../../../support/difficult-keys.js';
-import { assertSame, testAgainstModel, type ModelTest } from '../../../support/model-test.js';
-import type { TestRandom } from '../../../support/test-random.js';
+import { KEY_GENERATORS, type KeyGenerator } from '../../../support/random/difficult-keys.js';
+import { assertSame, testAgainstModel, type ModelTest } from '../../../support/random/model-test.js';
+import type { TestRandom } from '../../../support/random/test-random.js';
 
 /** Functions that reduce the number of hashes, and the number of entries for which they are fast enough. */
 const HASHES: readonly (readonly [reduce: (hash: number) => number, sizeMax: number])[] = [

@@ -1,6 +1,6 @@
 import { RowCountHistory } from '../../../../src/projections/tables/row-count-history.js';
-import { assertSame, testAgainstModel, type ModelTest } from '../../../support/model-test.js';
-import type { TestRandom } from '../../../support/test-random.js';
+import { assertSame, testAgainstModel, type ModelTest } from '../../../support/random/model-test.js';
+import type { TestRandom } from '../../../support/random/test-random.js';
 
 /**
  * Compares the history with a list of counts by version. Some transactions change the count several times, or undo it.

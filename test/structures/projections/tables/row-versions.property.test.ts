@@ -1,7 +1,7 @@
 import type { Row } from '../../../../src/codecs/definitions/index-definition.js';
 import { RowVersions } from '../../../../src/projections/tables/row-versions.js';
-import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../support/model-test.js';
-import type { TestRandom } from '../../../support/test-random.js';
+import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../support/random/model-test.js';
+import type { TestRandom } from '../../../support/random/test-random.js';
 
 interface OldVersion {
   readonly slot: number;

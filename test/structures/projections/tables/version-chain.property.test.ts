@@ -1,6 +1,6 @@
 import { VersionChain } from '../../../../src/projections/tables/version-chain.js';
-import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../support/model-test.js';
-import type { TestRandom } from '../../../support/test-random.js';
+import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../support/random/model-test.js';
+import type { TestRandom } from '../../../support/random/test-random.js';
 
 type Value = number | undefined;
 

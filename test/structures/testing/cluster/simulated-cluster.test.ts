@@ -5,8 +5,8 @@ import {
   simulateCounters,
   type Counters,
   type SimulationOptions,
-} from '../../../support/counter-cluster.js';
-import { randomSeed } from '../../../support/random-seed.js';
+} from '../../../support/state-machines/counter-cluster.js';
+import { randomSeed } from '../../../support/random/random-seed.js';
 
 /** The number of random seeds. */
 const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 5);

@@ -1,6 +1,6 @@
 import { RecentTransactionIds } from '../../../../src/txn/metadata/recent-transaction-ids.js';
-import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../support/model-test.js';
-import type { TestRandom } from '../../../support/test-random.js';
+import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../support/random/model-test.js';
+import type { TestRandom } from '../../../support/random/test-random.js';
 
 interface Batch {
   readonly id: string | undefined;

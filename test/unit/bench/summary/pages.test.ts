@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { GROUPS } from '../../../../bench/summary/groups.js';
 import { PAGES, SECTION, sectionsOf, withSections } from '../../../../bench/summary/pages.js';
 import { checkPublishable, merged, readPublished } from '../../../../bench/summary/published.js';
-import { root } from '../../../support/repository.js';
+import { root } from '../../../support/repository/repository.js';
 
 const textOf = (page: string) => readFileSync(join(root, page), 'utf8');
 /** Without the padding that the formatter adds to tables. */

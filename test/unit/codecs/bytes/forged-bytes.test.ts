@@ -22,10 +22,10 @@ import {
   valueCoder,
 } from '../../../../src/entries/index.js';
 import { readFrame, writeFrame } from '../../../../src/log/format/frame.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
-import { collect } from '../../../support/async-iterables.js';
-import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
+import { collect } from '../../../support/async/async-iterables.js';
+import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
 
 // Decoders must reject forged counts and lengths without allocating memory for them.
 

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, date, projection, table } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const Row = t.intersection([
   t.strict({ id: t.string, at: t.number, text: t.string, either: t.union([date, t.number]), none: t.null }),

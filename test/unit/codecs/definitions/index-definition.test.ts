@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, table, type Range } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 describe('a missing value', () => {
   const Item = t.intersection([t.strict({ id: t.string }), t.exact(t.partial({ x: t.union([t.string, t.null]) }))]);

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { bytes, createStore, date, table, type Table } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 /** Words of the advice that each message ends with. */
 const ADVICE = /\b(use|give|choose|name|rename|make|needs?|define|compute|leave|takes?|must|has no)\b/i;

@@ -12,7 +12,7 @@ import {
   type Migrate,
   type Tables,
 } from '../../../../src/entries/index.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const Old = t.strict({ id: t.string, name: t.string, size: t.Int });
 const oldTables = {

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, date, table, type KeyPart } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const AnyPart = t.union([t.null, t.boolean, t.number, t.bigint, date, t.string]);
 const mixed = table(t.strict({ k: AnyPart, v: AnyPart, i: t.number }), {

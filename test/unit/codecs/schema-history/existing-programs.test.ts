@@ -7,7 +7,7 @@ import { currentSchema } from '../../../../src/codecs/evolution/current-schema.j
 import { addRelease, inferHistory } from '../../../../src/codecs/schema-history/add-release.js';
 import { commandOn, createFsm } from '../../../../src/entries/fsm.js';
 import { event } from '../../../../src/entries/index.js';
-import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
+import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 import type { Row } from '../../../model/harness/store-types.js';
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });

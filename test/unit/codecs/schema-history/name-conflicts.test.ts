@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { projection } from '../../../../src/entries/index.js';
-import { put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
+import { put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 
 const users = (fields: z.ZodRawShape, renames: Record<string, string> = {}) => {
   const options = Object.entries(renames).map(([name, alias]) => [name, { aliases: [alias] }] as const);

@@ -3,7 +3,7 @@ import * as z from 'zod';
 
 import { createStore, decideOn, decider, readSnapshot, type FactOf } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import {
   dataIn,
   emit,
@@ -14,7 +14,7 @@ import {
   rowsWith,
   text,
   type Release,
-} from '../../../support/releases.js';
+} from '../../../support/stores/releases.js';
 import type { Store } from '../../../model/harness/store-types.js';
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });

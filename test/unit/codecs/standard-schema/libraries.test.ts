@@ -4,9 +4,9 @@ import { avro } from '../../../../src/entries/avro.js';
 import { definitionOf } from '../../../../src/codecs/definitions/table.js';
 import { shapeIncompatibilities } from '../../../../src/codecs/evolution/schema-resolution.js';
 import { createStore, json, openStore, readSnapshot, valueCoder } from '../../../../src/entries/index.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { itemOf, itemsOf, LIBRARIES, schemas, type Library } from '../../../support/schema-libraries.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { itemOf, itemsOf, LIBRARIES, schemas, type Library } from '../../../support/codecs/schema-libraries.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { allPositions, Position } from '../../../../src/codecs/schema-history/position.js';
 import type { Shape } from '../../../../src/codecs/shapes/shape.js';
 

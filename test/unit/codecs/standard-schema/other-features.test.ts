@@ -14,9 +14,9 @@ import {
   table,
 } from '../../../../src/entries/index.js';
 import { valueProjection } from '../../../../src/entries/index.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { userSchemas } from '../../../support/schema-libraries.js';
-import { errorOf, rejectionOf } from '../../../support/thrown-errors.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { userSchemas } from '../../../support/codecs/schema-libraries.js';
+import { errorOf, rejectionOf } from '../../../support/assertions/thrown-errors.js';
 
 const users = table(userSchemas.zod, { primaryKey: 'id', indexes: { byAge: ['age'] } });
 const ada = { id: 'u1', name: ' Ada Lovelace ', email: 'ada@example.org', age: 36 };

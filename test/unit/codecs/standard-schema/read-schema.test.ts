@@ -10,7 +10,7 @@ import { shapeOf } from '../../../../src/codecs/shapes/shape-from-codec.js';
 import type { Shape } from '../../../../src/codecs/shapes/shape.js';
 import { createStore, date, outputCodec, table, valueCoder, withShape } from '../../../../src/entries/index.js';
 import type { Schema, StandardSchema } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 function textOf(shape: Shape): string {
   switch (shape.kind) {

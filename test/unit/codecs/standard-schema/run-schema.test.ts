@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { createStore, table, type StandardSchema } from '../../../../src/entries/index.js';
-import { userSchemas } from '../../../support/schema-libraries.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { userSchemas } from '../../../support/codecs/schema-libraries.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 interface Row {
   readonly id: string;

@@ -6,7 +6,7 @@ import * as z from 'zod';
 
 import { checkCompatibility, createStore, date, readSnapshot, table, upgrade } from '../../../../src/entries/index.js';
 import type { Schema } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 /** Makes an object of `id` and the given fields. */
 const libraries = {

@@ -6,7 +6,7 @@ import * as z from 'zod';
 
 import { avro } from '../../../../src/entries/avro.js';
 import { createStore, json, readSnapshot, table, valueCoder } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const titles = [{ en: 'tea' }, { en: 'tea', de: 'Tee' }, { de: 'Tee' }, {}];
 const nested = titles.map((title) => ({ title }));

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import type { Store } from '../../../model/harness/store-types.js';
-import { put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/releases.js';
+import { put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 
 const older = { tables: { users: rowsWith({ n: z.int() }) } };
 const newer = { tables: { users: rowsWith({ n: z.int(), token: text }) } };

@@ -9,8 +9,8 @@ import {
   type StoreOptions,
 } from '../../../../src/entries/index.js';
 import { createFsm, commandOn } from '../../../../src/entries/fsm.js';
-import { errors } from '../../../support/durable-items.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { errors } from '../../../support/stores/durable-items.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const items = table(t.strict({ id: t.string, n: t.Int }), { primaryKey: 'id' });
 const tables = { items };

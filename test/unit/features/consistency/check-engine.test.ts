@@ -15,7 +15,7 @@ import { RowVersions } from '../../../../src/projections/tables/row-versions.js'
 import { RemovalQueue } from '../../../../src/projections/indexes/removed-entries/removal-queue.js';
 import type { TableIndex } from '../../../../src/projections/indexes/table-index.js';
 import { TableState } from '../../../../src/projections/tables/table-state.js';
-import { used as usedEngines } from '../../../support/used-engines.js';
+import { used as usedEngines } from '../../../support/setup/used-engines.js';
 
 const Item = t.strict({ id: t.string, n: t.number, tags: t.array(t.string) });
 const items = table(Item, {
@@ -149,7 +149,7 @@ const faults: Readonly<Record<string, (used: UsedStore) => void>> = {
 let broken: Engine | undefined;
 
 afterEach(() => {
-  // test/support/check-stores.ts checks all stores after each test, and would fail for this one.
+  // test/support/setup/check-stores.ts checks all stores after each test, and would fail for this one.
   if (broken !== undefined) usedEngines.delete(broken);
 });
 

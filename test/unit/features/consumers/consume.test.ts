@@ -12,7 +12,7 @@ import {
   type Policy,
   type StoreOptions,
 } from '../../../../src/entries/index.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 /** Batches written while a consumer hangs. */
 const BATCHES = Number(process.env['MEMOIR_BATCHES'] ?? 200_000);

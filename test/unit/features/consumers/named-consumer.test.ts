@@ -3,7 +3,14 @@
 import type { MemoirError } from 'memoir';
 import { describe, expect, it } from 'vitest';
 
-import { compactFiles, insert, offsets, take, taskFolder, type TaskStore } from '../../../support/task-folder.js';
+import {
+  compactFiles,
+  insert,
+  offsets,
+  take,
+  taskFolder,
+  type TaskStore,
+} from '../../../support/stores/task-folder.js';
 
 const { open } = taskFolder();
 

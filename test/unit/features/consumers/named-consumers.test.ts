@@ -12,7 +12,7 @@ import {
   take,
   taskFolder,
   type TaskStore,
-} from '../../../support/task-folder.js';
+} from '../../../support/stores/task-folder.js';
 
 const { open, folder, closeLater } = taskFolder();
 const read = async (store: TaskStore, count: number, options = {}) => {

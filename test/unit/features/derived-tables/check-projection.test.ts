@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, projection, table } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const orders = table(t.strict({ id: t.number, price: t.number }), { primaryKey: 'id' });
 const Sum = table(t.strict({ id: t.number, n: t.number }), { primaryKey: 'id' });

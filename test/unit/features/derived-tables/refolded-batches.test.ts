@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 
 import { createStore, openStore, projection, table, type StoreOptions } from '../../../../src/entries/index.js';
 import { count, groupBy } from '../../../../src/entries/folds.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { rejectionOf } from '../../../support/thrown-errors.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { rejectionOf } from '../../../support/assertions/thrown-errors.js';
 
 const orders = table(t.strict({ id: t.string, customer: t.string }), { primaryKey: 'id' });
 const tables = { orders };

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { openStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
-import { events, mailsTo, tables, type Handler } from '../../../support/mail-effects.js';
+import { events, mailsTo, tables, type Handler } from '../../../support/effects/mail-effects.js';
 
 const errors: unknown[] = [];
 

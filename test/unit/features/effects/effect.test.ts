@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { createStore, effects, table } from '../../../../src/entries/index.js';
 import { createFsm, commandOn } from '../../../../src/entries/fsm.js';
-import { events, mailsTo, tables } from '../../../support/mail-effects.js';
+import { events, mailsTo, tables } from '../../../support/effects/mail-effects.js';
 
 const on = { Opened: () => undefined };
 

@@ -9,7 +9,7 @@ import { effects, event, openStore, table } from '../../../../src/entries/index.
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog, type SharedLogPlan } from '../../../../src/entries/log-shared.js';
 import { platform } from '../../../../src/platform/platform.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const Ticket = t.strict({ id: t.string });
 const tables = { tickets: table(Ticket, { primaryKey: 'id' }) };

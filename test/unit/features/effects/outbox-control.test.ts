@@ -12,8 +12,8 @@ import {
   type OpenOptions,
 } from '../../../../src/entries/index.js';
 import { bytes, date } from '../../../../src/entries/index.js';
-import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/mail-effects.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/effects/mail-effects.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const errors: unknown[] = [];
 const onError = (error: unknown) => void errors.push(error);

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore, type EffectOptions } from '../../../../src/entries/index.js';
 import { platform } from '../../../../src/platform/platform.js';
-import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/mail-effects.js';
+import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/effects/mail-effects.js';
 
 const errors: unknown[] = [];
 const onError = (error: unknown) => void errors.push(error);

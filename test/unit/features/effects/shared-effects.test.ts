@@ -3,8 +3,8 @@ import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { MemoirError, openStore } from '../../../../src/entries/index.js';
 import type { BlockStore } from '../../../../src/log/blocks/block-store.js';
 import { sharedLog, type SharedLogOptions } from '../../../../src/log/blocks/shared-log.js';
-import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/mail-effects.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
+import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/effects/mail-effects.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const errors: unknown[] = [];
 const onError = (error: unknown) => void errors.push(error);

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { EncodedLog } from '../../../../src/features/encoding/encoded-log.js';
 import { createStore, date, readSnapshot, table, type Store } from '../../../../src/entries/index.js';
 import { BackgroundEncoder } from '../../../../src/features/encoding/background-encoder.js';
-import { idle } from '../../../support/background-work.js';
+import { idle } from '../../../support/async/background-work.js';
 
 const Item = t.intersection([t.strict({ id: t.string, n: t.number }), t.partial({ at: date })]);
 const tables = { items: table(Item, { primaryKey: 'id', indexes: { byN: ['n'] } }) };

@@ -11,9 +11,9 @@ import { sharedLog } from 'memoir/log/shared';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { goldenTables, inMemory } from '../../../golden/history.js';
-import { fastDisk } from '../../../support/fast-disk.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
-import { root } from '../../../support/repository.js';
+import { fastDisk } from '../../../support/logs/fast-disk.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { root } from '../../../support/repository/repository.js';
 
 const people = table(t.strict({ id: t.string, email: t.string, age: t.Int }), { primaryKey: 'id' });
 const events = { Greeted: t.strict({ email: t.string }) };

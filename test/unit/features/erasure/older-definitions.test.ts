@@ -8,7 +8,7 @@ import { avro } from 'memoir/avro';
 import { fileLog } from 'memoir/log/file';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { fastDisk } from '../../../support/fast-disk.js';
+import { fastDisk } from '../../../support/logs/fast-disk.js';
 
 let dir: string;
 beforeEach(() => {

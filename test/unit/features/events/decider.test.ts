@@ -11,8 +11,8 @@ import {
   type StoreOptions,
 } from '../../../../src/entries/index.js';
 import { specificationOf } from '../../../../src/entries/testing.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Added: t.strict({ n: t.Int }), Reset: t.strict({}), Other: t.strict({}) };

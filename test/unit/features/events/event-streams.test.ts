@@ -16,8 +16,8 @@ import {
   type StoreOptions,
 } from '../../../../src/entries/index.js';
 import { avro } from '../../../../src/entries/avro.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const tables = { items: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Counted: t.strict({ n: t.Int }), Named: t.strict({ name: t.string }) };

@@ -11,7 +11,7 @@ import {
   type StoreOptions,
 } from '../../../../src/entries/index.js';
 import { avro } from '../../../../src/entries/avro.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const tables = { orders: table(t.strict({ id: t.string, total: t.number }), { primaryKey: 'id' }) };
 const events = {

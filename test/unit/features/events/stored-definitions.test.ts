@@ -9,8 +9,8 @@ import {
   table,
   type Tables,
 } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const older = { tasks: table(t.strict({ id: t.string, name: t.string, level: t.string }), { primaryKey: 'id' }) };
 

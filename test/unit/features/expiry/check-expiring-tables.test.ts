@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, table, type OnDelete } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const Item = t.strict({ id: t.string, of: t.union([t.string, t.null]), until: t.number });
 const sessions = table(Item, { primaryKey: 'id', expires: 'until' });

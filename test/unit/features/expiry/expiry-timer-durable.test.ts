@@ -3,8 +3,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { openStore, table, type MemoirError } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const locks = table(t.strict({ name: t.string, until: t.number }), { primaryKey: 'name', expires: 'until' });
 const tables = { locks };

@@ -2,10 +2,10 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { avro } from '../../../../src/entries/avro.js';
 import { openStore, readSnapshot, table, type HistoryOptions } from '../../../../src/entries/index.js';
-import { idle } from '../../../support/background-work.js';
-import { batchesRead, fill, filled, Item, numbers, open, wanted } from '../../../support/history-window.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { pauseBetweenSlices, pausedTasks, runNextSlices } from '../../../support/time-slices.js';
+import { idle } from '../../../support/async/background-work.js';
+import { batchesRead, fill, filled, Item, numbers, open, wanted } from '../../../support/stores/history-window.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { pauseBetweenSlices, pausedTasks, runNextSlices } from '../../../support/async/time-slices.js';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import type { View } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
-import { fill, filled, open, type tables } from '../../../support/history-window.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { fill, filled, open, type tables } from '../../../support/stores/history-window.js';
 
 type Db = View<typeof tables>;
 

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 
 import { avro } from '../../../../src/entries/avro.js';
 import { createStore, date, json, openStore, table } from '../../../../src/entries/index.js';
-import { idle } from '../../../support/background-work.js';
-import { batchesRead, fill, filled, Item, numbers, refused, wanted } from '../../../support/history-window.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { idle } from '../../../support/async/background-work.js';
+import { batchesRead, fill, filled, Item, numbers, refused, wanted } from '../../../support/stores/history-window.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 describe('a state older than history.batches', () => {
   it('replays at most the batches between two checkpoints, and at most one for a neighbouring state', async () => {

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 
 import { commandOn, createFsm } from '../../../../src/entries/fsm.js';
 import { createStore, openReplica, openStore, projection, readSnapshot, table } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
-import { batchesRead, fill, filled, numbers, open, wanted } from '../../../support/history-window.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { batchesRead, fill, filled, numbers, open, wanted } from '../../../support/stores/history-window.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 describe('store.steps', () => {
   it('returns each batch with the state after it, in the order of `from` and `to`', () => {

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 
 import { createStore, openStore, projection, readSnapshot, table } from '../../../../src/entries/index.js';
 import { createFsm, commandOn } from '../../../../src/entries/fsm.js';
-import { errorOf } from '../../../support/thrown-errors.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const Note = t.strict({ id: t.string, text: t.string });
 /** 8 for the row, 8 for each name, 2 + length for each string: 28 bytes and the text. */

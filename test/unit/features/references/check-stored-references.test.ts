@@ -9,8 +9,8 @@ import {
   table,
   type Reference,
 } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const customers = table(t.strict({ id: t.string }), { primaryKey: 'id' });
 const Ticket = t.strict({ id: t.string, customer: t.string });

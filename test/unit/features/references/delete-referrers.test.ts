@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, MemoirError, table } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const maybe = t.union([t.string, t.null]);
 const customers = table(t.strict({ id: t.string }), { primaryKey: 'id' });

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, projection, table, type Table, type Tables } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const customers = table(t.strict({ id: t.string }), { primaryKey: 'id' });
 const Ticket = t.strict({

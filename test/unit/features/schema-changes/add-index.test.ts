@@ -9,8 +9,8 @@ import {
   pauseBetweenSlices,
   runNextSlices,
   pausedTasks,
-} from '../../../support/time-slices.js';
-import { errorOf, rejectionOf } from '../../../support/thrown-errors.js';
+} from '../../../support/async/time-slices.js';
+import { errorOf, rejectionOf } from '../../../support/assertions/thrown-errors.js';
 
 const Task = t.intersection([
   t.strict({ id: t.Int, queue: t.string, tags: t.array(t.string) }),

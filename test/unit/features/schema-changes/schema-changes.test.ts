@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { MemoirError } from '../../../../src/entries/index.js';
 import { createStore, table } from '../../../../src/entries/index.js';
-import { errorOf, rejectionOf } from '../../../support/thrown-errors.js';
+import { errorOf, rejectionOf } from '../../../support/assertions/thrown-errors.js';
 
 const Task = t.intersection([
   t.strict({ id: t.Int, queue: t.string, tags: t.array(t.string) }),

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, date, projection, table } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const User = t.intersection([t.strict({ id: t.string, email: t.string }), t.partial({ note: t.string })]);
 const users = table(User, {

@@ -10,9 +10,9 @@ import {
   type DurableStore,
 } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
-import { errorOf } from '../../../support/thrown-errors.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const tables = { notes: table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' }) };
 

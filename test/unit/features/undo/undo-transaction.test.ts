@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, openStore, table } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const tables = { orders: table(t.strict({ id: t.string, paid: t.boolean }), { primaryKey: 'id' }) };
 const events = { Paid: t.strict({ id: t.string }), Refunded: t.strict({ id: t.string }) };

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import type { Store } from '../../../model/harness/store-types.js';
-import { put, releaseFolder, rowsOf, rowsWith } from '../../../support/releases.js';
+import { put, releaseFolder, rowsOf, rowsWith } from '../../../support/stores/releases.js';
 
 const tables = { accounts: rowsWith() };
 const cases = [undefined, 's'].flatMap((stream) => [true, false].map((isInMemory) => ({ stream, isInMemory })));

@@ -13,8 +13,8 @@ import {
   type View,
 } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
-import { events, fill, LedgerFolder, tables, type Ledger } from '../../../support/ledger.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
+import { events, fill, LedgerFolder, tables, type Ledger } from '../../../support/stores/ledger.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const SMALL = { keep: { batches: 10 }, retain: 'all' };
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import { createStore } from '../../../../src/entries/index.js';
-import { idle } from '../../../support/background-work.js';
-import { fill, LedgerFolder, tables } from '../../../support/ledger.js';
+import { idle } from '../../../support/async/background-work.js';
+import { fill, LedgerFolder, tables } from '../../../support/stores/ledger.js';
 
 const isMarked = (folder: LedgerFolder, path: string) =>
   new TextDecoder().decode(folder.disk.bytesOf(path)).includes('memoir.keep');

@@ -2,7 +2,7 @@ import { firstValueFrom, map, take as takeFirst, toArray } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 
 import { nodeHost } from '../../../../src/log/file/host/node-host.js';
-import { compactFiles, insert, offsets, take, taskFolder } from '../../../support/task-folder.js';
+import { compactFiles, insert, offsets, take, taskFolder } from '../../../support/stores/task-folder.js';
 
 const { open } = taskFolder();
 const filled = async (...options: Parameters<typeof open>) => {

@@ -5,8 +5,16 @@ import * as z from 'zod';
 
 import { effects, event, planRelease, projection, upgrade, valueProjection } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
-import { emit, openRelease, put, releaseFolder, rowsWith, text, type Release } from '../../../support/releases.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import {
+  emit,
+  openRelease,
+  put,
+  releaseFolder,
+  rowsWith,
+  text,
+  type Release,
+} from '../../../support/stores/releases.js';
 
 const Paid = z.object({ sum: z.int() });
 const fields = { tel: text, name: z.string(), state: z.enum(['a', 'b']), home: z.object({ zip: text }) };

@@ -7,7 +7,7 @@ import {
   type MemoirError,
   type ProjectOptions,
 } from '../../../../src/entries/index.js';
-import { base, events, paid, totals, totalsTables } from '../../../support/order-projections.js';
+import { base, events, paid, totals, totalsTables } from '../../../support/stores/order-projections.js';
 
 const errors: MemoirError[] = [];
 afterEach(() => expect(errors.splice(0)).toEqual([]));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { createStore, readSnapshot, type ProjectOptions } from '../../../../src/entries/index.js';
-import { base, events, paid, totals } from '../../../support/order-projections.js';
+import { base, events, paid, totals } from '../../../support/stores/order-projections.js';
 
 const make = () => createStore({ tables: base, events, stateHash: true, onError: () => {} });
 type Ledger = ReturnType<typeof make>;

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { createStore, openStore, projection, readSnapshot, type MemoirError } from '../../../../src/entries/index.js';
-import { base, events, totalsTables } from '../../../support/order-projections.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { base, events, totalsTables } from '../../../support/stores/order-projections.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const errors: MemoirError[] = [];
 afterEach(() => {

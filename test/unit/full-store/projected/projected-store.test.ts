@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { createStore, projection, readSnapshot, type MemoirError } from '../../../../src/entries/index.js';
-import { base, debts, events, paid, totals, totalsTables } from '../../../support/order-projections.js';
+import { base, debts, events, paid, totals, totalsTables } from '../../../support/stores/order-projections.js';
 
 const errors: MemoirError[] = [];
 afterEach(() => expect(errors.splice(0)).toEqual([]));

@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { MemoirError, openStore, table } from '../../../../src/entries/index.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 
 const Note = t.intersection([t.strict({ id: t.string, n: t.number }), t.exact(t.partial({ text: t.string }))]);
 const tables = { notes: table(Note, { primaryKey: 'id', indexes: { byN: ['n'] } }) };

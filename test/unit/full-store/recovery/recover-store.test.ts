@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { MemoirError, openStore, table } from '../../../../src/entries/index.js';
-import { errors, fill, openOn, put, tables } from '../../../support/durable-items.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { errors, fill, openOn, put, tables } from '../../../support/stores/durable-items.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 afterEach(() => expect(errors.splice(0)).toEqual([]));
 

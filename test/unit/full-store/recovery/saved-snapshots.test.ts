@@ -3,8 +3,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { ByteReader } from '../../../../src/codecs/bytes/byte-reader.js';
 import { containerHead, readHead } from '../../../../src/codecs/bytes/avro-container.js';
 import type { LogPlan } from '../../../../src/entries/index.js';
-import { errors, fill, openOn, put } from '../../../support/durable-items.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { errors, fill, openOn, put } from '../../../support/stores/durable-items.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 afterEach(() => expect(errors.splice(0)).toEqual([]));
 

@@ -10,8 +10,8 @@ import { createStore, openStore, table } from '../../../../src/entries/index.js'
 import type { FollowingStore, LogPlan, MemoirError } from '../../../../src/entries/index.js';
 import type { Disk } from '../../../../src/entries/log-file.js';
 import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
-import { fastDisk } from '../../../support/fast-disk.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { fastDisk } from '../../../support/logs/fast-disk.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } });
 const tables = { items };

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 
 import { createStore, openReplica, readSnapshot, table } from '../../../../src/entries/index.js';
 import { count, groupBy } from '../../../../src/entries/folds.js';
-import { runs } from '../../../support/runs.js';
+import { runs } from '../../../support/setup/runs.js';
 
 const Task = t.strict({ id: t.string, n: t.Int });
 const tables = { tasks: table(Task, { primaryKey: 'id', indexes: { byN: ['n'] } }) };

@@ -5,7 +5,7 @@ import { groupBy, sum } from '../../../../src/entries/folds.js';
 import { openStore, table, valueProjection, type Projection } from '../../../../src/entries/index.js';
 import { sharedLog, type SharedLogOptions } from '../../../../src/log/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const TAKEOVER_MS = 120;
 

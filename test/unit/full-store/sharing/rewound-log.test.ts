@@ -5,8 +5,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { openStore, table, type FollowingStore } from '../../../../src/entries/index.js';
 import { decodeBlock, encodeBlock } from '../../../../src/log/blocks/block.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
-import { collect } from '../../../support/async-iterables.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
+import { collect } from '../../../support/async/async-iterables.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const REWOUND = expect.objectContaining({ code: 'LineageChanged', reason: 'LogRewound' });

@@ -5,7 +5,7 @@ import { MemoirError, openStore, table } from '../../../../src/entries/index.js'
 import type { BlockStore } from '../../../../src/log/blocks/block-store.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { ADA, sharedErasure } from '../../../support/sharing/shared-erasure.js';
 
 const contentOf = ({ blocks, values }: BlockMedium): string =>

@@ -6,7 +6,7 @@ import { createStore, openStore, projection, table } from '../../../../src/entri
 import type { BlockStore } from '../../../../src/log/blocks/block-store.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const tables = { people: table(t.strict({ id: t.string, email: t.string, n: t.number }), { primaryKey: 'id' }) };
 const events = { Sent: t.strict({ to: t.string }) };

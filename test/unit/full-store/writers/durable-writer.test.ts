@@ -3,8 +3,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 
 import { openStore, table } from '../../../../src/entries/index.js';
 import type { FileLogOptions } from '../../../../src/entries/log-file.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 
 const tables = { notes: table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' }) };
 

@@ -4,10 +4,10 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { SyncStore } from '../../../../src/full-store/types/writable-store.js';
 import { openStore, table, undoStacks, type SyncOptions } from '../../../../src/entries/index.js';
 import { platform } from '../../../../src/platform/platform.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { SimulatedDisk, type DiskFault } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
-import { events as mailEvents, mailsTo, tables as mailTables } from '../../../support/mail-effects.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { SimulatedDisk, type DiskFault } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
+import { events as mailEvents, mailsTo, tables as mailTables } from '../../../support/effects/mail-effects.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } });
 const tables = { items };

@@ -1,6 +1,6 @@
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
-import { testByteLog } from '../../../support/byte-log-contract.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
+import { testByteLog } from '../../../support/logs/byte-log-contract.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 testByteLog('a shared log', {
   secondWriter: 'fence',

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 
 import type { MemoirError } from '../../../../src/platform/errors.js';
 import { SeededRandom } from '../../../../src/testing/cluster/seeded-random.js';
-import { blockStoreContract, blocksOf, bytesOf, fill, textOf } from '../../../support/block-store-contract.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
+import { blockStoreContract, blocksOf, bytesOf, fill, textOf } from '../../../support/logs/block-store-contract.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 blockStoreContract('memory', () => {
   const media = new Map<string, BlockMedium>();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { sharedLog, type SharedLogOptions } from '../../../../src/log/blocks/shared-log.js';
-import { BlockMedium } from '../../../support/memory-block-store.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 it.each([
   ['writers', 'two'],

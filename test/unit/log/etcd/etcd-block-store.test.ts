@@ -7,8 +7,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { AUTHENTICATE, RANGE, TRANSACTION, WATCH } from '../../../../src/log/etcd/etcd-api.js';
 import { EtcdBlockStore, type EtcdOptions } from '../../../../src/log/etcd/etcd-block-store.js';
 import { platform } from '../../../../src/platform/platform.js';
-import { blocksOf, bytesOf } from '../../../support/block-store-contract.js';
-import { block, empty, node } from '../../../support/fake-etcd.js';
+import { blocksOf, bytesOf } from '../../../support/logs/block-store-contract.js';
+import { block, empty, node } from '../../../support/databases/fake-etcd.js';
 
 /** Makes the time limit of a call pass during its first attempt, which itself can take as long as it needs. */
 function allowOneAttempt(): void {

@@ -11,9 +11,9 @@ import {
   WATCH,
 } from '../../../../src/log/etcd/etcd-api.js';
 import { EtcdBlockStore, type EtcdOptions } from '../../../../src/log/etcd/etcd-block-store.js';
-import { blocksOf, bytesOf } from '../../../support/block-store-contract.js';
-import { observed, refused } from '../../../support/block-warnings.js';
-import { empty, header, node } from '../../../support/fake-etcd.js';
+import { blocksOf, bytesOf } from '../../../support/logs/block-store-contract.js';
+import { observed, refused } from '../../../support/logs/block-warnings.js';
+import { empty, header, node } from '../../../support/databases/fake-etcd.js';
 
 const succeeded = [{ header, succeeded: 1 }];
 const denied = { code: 7, message: 'etcdserver: permission denied' };

@@ -21,7 +21,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import type { Disk, FileIdentity } from '../../../../src/log/file/host/disk.js';
 import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
-import { fastDisk } from '../../../support/fast-disk.js';
+import { fastDisk } from '../../../support/logs/fast-disk.js';
 
 const tables = { tasks: table(t.strict({ id: t.Int, text: t.string }), { primaryKey: 'id' }) };
 

@@ -9,7 +9,7 @@ import { fileLog } from 'memoir/log/file';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
-import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
+import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
 
 const tables = { items: table(t.strict({ id: t.Int, text: t.string }), { primaryKey: 'id' }) };
 const events = { Made: t.strict({ id: t.Int }) };

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 
 import { fileLog } from 'memoir/log/file';
 
-import { testByteLog } from '../../../support/byte-log-contract.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
+import { testByteLog } from '../../../support/logs/byte-log-contract.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 
 for (const fsync of ['always', 'never', { everyMs: 1 }] as const) {
   testByteLog(`a file log with fsync ${JSON.stringify(fsync)}`, {

@@ -5,11 +5,11 @@ import { avro } from '../../../../src/entries/avro.js';
 import { crc32c } from '../../../../src/codecs/bytes/crc32c.js';
 import { createStore, json, MemoirError, table } from '../../../../src/entries/index.js';
 import { scanSnapshot, type SnapshotScan } from '../../../../src/log/file/repair/snapshot-scan.js';
-import { collect } from '../../../support/async-iterables.js';
-import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
-import { snapshotBytes } from '../../../support/snapshot-bytes.js';
+import { collect } from '../../../support/async/async-iterables.js';
+import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
+import { snapshotBytes } from '../../../support/logs/snapshot-bytes.js';
 
 const ALL = bodiesAfter(0, 7);
 /** How many entries each append has; two segments, the second from entry 4 on. */

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
 import type { DiskFile } from '../../../../src/entries/log-file.js';
-import { bodiesAfter, collect, schemaOf } from '../../../support/byte-log-contract.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
+import { bodiesAfter, collect, schemaOf } from '../../../support/logs/byte-log-contract.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 
 const schema = schemaOf('a');
 

@@ -1,10 +1,10 @@
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
-import { collect } from '../../../support/async-iterables.js';
-import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
+import { collect } from '../../../support/async/async-iterables.js';
+import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 
 /** Waits until all that is under way on a simulated disk is done. */
 const settled = () => new Promise((resolve) => setTimeout(resolve, 5));

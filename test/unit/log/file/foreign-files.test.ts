@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import { collect } from '../../../support/async-iterables.js';
-import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
+import { collect } from '../../../support/async/async-iterables.js';
+import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 
 const text = (words: string): Uint8Array => new TextEncoder().encode(words);
 

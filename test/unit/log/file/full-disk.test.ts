@@ -2,9 +2,9 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { openStore, table } from '../../../../src/entries/index.js';
-import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
+import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 
 const tables = { notes: table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' }) };
 

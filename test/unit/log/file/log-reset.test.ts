@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
-import { collect } from '../../../support/async-iterables.js';
-import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
-import { SimulatedDisk } from '../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../support/simulated-host.js';
-import { snapshotBytes } from '../../../support/snapshot-bytes.js';
+import { collect } from '../../../support/async/async-iterables.js';
+import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
+import { snapshotBytes } from '../../../support/logs/snapshot-bytes.js';
 
 const schema = schemaOf('a');
 

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import type { ByteLog } from '../../../../src/log/byte-log.js';
 import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
-import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
+import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
 
 let dir: string;
 beforeEach(() => {

@@ -19,8 +19,8 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import type { ByteLog } from '../../../../src/log/byte-log.js';
 import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
 import { platform } from '../../../../src/platform/platform.js';
-import { collect } from '../../../support/async-iterables.js';
-import { bodiesAfter, schemaOf } from '../../../support/byte-log-contract.js';
+import { collect } from '../../../support/async/async-iterables.js';
+import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
 
 let dir: string;
 beforeEach(() => {

@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, table, type StoreOptions } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
-import { fill, filled } from '../../../support/history-window.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { fill, filled } from '../../../support/stores/history-window.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' });
 const routes = table(t.strict({ host: t.string, path: t.string }), { primaryKey: ['host', 'path'] });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { createStore, table } from '../../../../src/entries/index.js';
 import { hashKey, hashStringKey } from '../../../../src/projections/indexes/key-hash.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 /** Two ids with the same hash. */
 function collidingIds(): readonly [string, string] {

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, table, type MemoirError, type Strict } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const Task = t.strict({ id: t.Int, queue: t.string, owner: t.string, tags: t.array(t.string) });
 const tasks = table(Task, {

@@ -6,7 +6,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { count, groupBy } from '../../../../src/entries/folds.js';
 import { commandOn, createFsm } from '../../../../src/entries/fsm.js';
 import { createStore, date, openReplica, openStore, table } from '../../../../src/entries/index.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const tasks = table(t.strict({ id: t.number }), { primaryKey: 'id', indexes: { down: { by: ({ id }) => [-id] } } });
 // In development, a table with Dates is behind a proxy.

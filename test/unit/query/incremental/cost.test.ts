@@ -3,7 +3,7 @@ import { createStore, table, type View } from 'memoir';
 import { queryOn, type Query } from 'memoir/query';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { expectNoErrors, resultsOf } from '../../../support/live-results.js';
+import { expectNoErrors, resultsOf } from '../../../support/assertions/live-results.js';
 import { board, query, rowsRead, type tables, teams, tracker, type Tx } from '../../../support/queries/live-tracker.js';
 
 type Live = Query<unknown, View<typeof tables>>;

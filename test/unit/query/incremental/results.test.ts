@@ -4,9 +4,9 @@ import { applyChanges, changesOf, queryOn } from 'memoir/query';
 import { take } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { expectNoErrors, resultsOf, valuesOf } from '../../../support/live-results.js';
+import { expectNoErrors, resultsOf, valuesOf } from '../../../support/assertions/live-results.js';
 import { board, query, tables, teams, tracker } from '../../../support/queries/live-tracker.js';
-import { TestRandom } from '../../../support/test-random.js';
+import { TestRandom } from '../../../support/random/test-random.js';
 
 afterEach(expectNoErrors);
 

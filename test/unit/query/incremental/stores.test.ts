@@ -4,8 +4,8 @@ import { count, groupBy } from 'memoir/folds';
 import { changesOf, queryOn } from 'memoir/query';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { expectNoErrors, onError, resultsOf, valuesOf } from '../../../support/live-results.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
+import { expectNoErrors, onError, resultsOf, valuesOf } from '../../../support/assertions/live-results.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { board, fill, query, rowsRead, tables, teams, tracker } from '../../../support/queries/live-tracker.js';
 
 afterEach(expectNoErrors);

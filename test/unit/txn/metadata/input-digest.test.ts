@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, openStore, table } from '../../../../src/entries/index.js';
-import { MemoryMedium } from '../../../support/memory-byte-log.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const tables = { items: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { bytes, createStore, date, table } from '../../../../src/entries/index.js';
-import { errorOf } from '../../../support/thrown-errors.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 describe.each(['development', 'production'] as const)('a row passed to a statement in %s mode', (mode) => {
   const Item = t.strict({

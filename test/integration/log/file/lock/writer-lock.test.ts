@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { fileLog } from 'memoir/log/file';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { TestProcesses } from '../../../../support/test-processes.js';
+import { TestProcesses } from '../../../../support/processes/test-processes.js';
 
 let processes: TestProcesses;
 beforeAll(async () => {
-  processes = await TestProcesses.open('test/support/file-log-writer.ts');
+  processes = await TestProcesses.open('test/support/processes/file-log-writer.ts');
 }, 60_000);
 afterAll(() => processes.remove());
 

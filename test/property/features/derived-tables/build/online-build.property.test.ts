@@ -10,7 +10,7 @@ import { expect, it } from 'vitest';
 import { count, groupBy, join, sum } from '../../../../../src/entries/folds.js';
 import { createStore, projection, table } from '../../../../../src/entries/index.js';
 import { platform } from '../../../../../src/platform/platform.js';
-import { runs } from '../../../../support/runs.js';
+import { runs } from '../../../../support/setup/runs.js';
 
 const Member = t.strict({ id: t.string, team: t.string, badge: t.number });
 const tables = {

@@ -8,9 +8,9 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { createStore, MemoirError, openStore, readSnapshot } from '../../../../../src/entries/index.js';
-import { base, debts, events, found, naive, paid, totals } from '../../../../support/order-projections.js';
-import { MemoryMedium } from '../../../../support/memory-byte-log.js';
-import { runs } from '../../../../support/runs.js';
+import { base, debts, events, found, naive, paid, totals } from '../../../../support/stores/order-projections.js';
+import { MemoryMedium } from '../../../../support/logs/memory-byte-log.js';
+import { runs } from '../../../../support/setup/runs.js';
 
 /** Version n of `paid` multiplies its amounts by n. All versions of `totals` are equal. */
 interface Versions {

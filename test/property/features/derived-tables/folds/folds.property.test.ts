@@ -9,7 +9,7 @@ import { expect, it } from 'vitest';
 
 import { createStore, table } from '../../../../../src/entries/index.js';
 import { average, count, groupBy, join, max, min, sum, topN, window } from '../../../../../src/entries/folds.js';
-import { runs } from '../../../../support/runs.js';
+import { runs } from '../../../../support/setup/runs.js';
 
 const Order = t.strict({ id: t.string, customer: t.string, kind: t.string, cents: t.number, tags: t.array(t.string) });
 const orders = table(Order, {

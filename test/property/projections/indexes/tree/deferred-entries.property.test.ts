@@ -7,8 +7,8 @@ import { expect, it } from 'vitest';
 
 import { compareKeys, type Key } from '../../../../../src/codecs/keys/key.js';
 import { createStore, table, type View } from '../../../../../src/entries/index.js';
-import { runs } from '../../../../support/runs.js';
-import { TestRandom } from '../../../../support/test-random.js';
+import { runs } from '../../../../support/setup/runs.js';
+import { TestRandom } from '../../../../support/random/test-random.js';
 
 const Item = t.strict({ id: t.number, group: t.union([t.string, t.number, t.null]), rank: t.number });
 type Item = t.TypeOf<typeof Item>;

@@ -17,9 +17,9 @@ import {
   compareToBound,
   mixedKeys,
   type KeyGenerator,
-} from '../../../../support/difficult-keys.js';
-import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../../support/model-test.js';
-import type { TestRandom } from '../../../../support/test-random.js';
+} from '../../../../support/random/difficult-keys.js';
+import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../../support/random/model-test.js';
+import type { TestRandom } from '../../../../support/random/test-random.js';
 
 const PARTITIONS = 4;
 const VERSIONS = 1_000;

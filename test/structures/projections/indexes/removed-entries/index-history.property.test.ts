@@ -3,9 +3,9 @@ import { checkHistory, partitionEntries } from '../../../../../src/features/cons
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { IndexHistory } from '../../../../../src/projections/indexes/removed-entries/index-history.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
-import { KEY_GENERATORS, type KeyGenerator } from '../../../../support/difficult-keys.js';
-import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../../support/model-test.js';
-import type { TestRandom } from '../../../../support/test-random.js';
+import { KEY_GENERATORS, type KeyGenerator } from '../../../../support/random/difficult-keys.js';
+import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../../support/random/model-test.js';
+import type { TestRandom } from '../../../../support/random/test-random.js';
 
 const SLOTS = 600;
 /** Partitions of a level that one version reads: each covers at least a quarter of the level's longest lifetime. */

@@ -1,8 +1,8 @@
 import { checkQueue, queueEntries } from '../../../../../src/features/consistency/check-history.js';
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { RemovalQueue } from '../../../../../src/projections/indexes/removed-entries/removal-queue.js';
-import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../../support/model-test.js';
-import type { TestRandom } from '../../../../support/test-random.js';
+import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../../support/random/model-test.js';
+import type { TestRandom } from '../../../../support/random/test-random.js';
 
 /** Enough entries for several chunks. */
 const MANY = 2 ** 14;

@@ -1,7 +1,7 @@
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { EntryBuffer } from '../../../../../src/projections/indexes/tree/entry-buffer.js';
-import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../../support/model-test.js';
-import type { TestRandom } from '../../../../support/test-random.js';
+import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../../support/random/model-test.js';
+import type { TestRandom } from '../../../../support/random/test-random.js';
 
 interface Entry {
   readonly prefix: readonly number[];

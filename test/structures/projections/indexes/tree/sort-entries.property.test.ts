@@ -2,9 +2,9 @@ import { compareKeys, type Key } from '../../../../../src/codecs/keys/key.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
 import { EntryBuffer } from '../../../../../src/projections/indexes/tree/entry-buffer.js';
 import { sortEntries } from '../../../../../src/projections/indexes/tree/sort-entries.js';
-import { KEY_GENERATORS, mixedKeys, type KeyGenerator } from '../../../../support/difficult-keys.js';
-import { assertSameList, testAgainstModel, type ModelTest } from '../../../../support/model-test.js';
-import type { TestRandom } from '../../../../support/test-random.js';
+import { KEY_GENERATORS, mixedKeys, type KeyGenerator } from '../../../../support/random/difficult-keys.js';
+import { assertSameList, testAgainstModel, type ModelTest } from '../../../../support/random/model-test.js';
+import type { TestRandom } from '../../../../support/random/test-random.js';
 
 /** Up to 32 entries are sorted by insertion, more by radix, with digits that grow until there are 2,048. */
 const LENGTHS = [2, 7, 8, 32, 33, 100, 900, 900, 2_047, 2_048, 6_000];

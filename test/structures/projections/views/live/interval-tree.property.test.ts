@@ -1,9 +1,14 @@
 import type { Key } from '../../../../../src/codecs/keys/key.js';
 import type { RangeBound, KeyInterval } from '../../../../../src/codecs/keys/key-range.js';
 import { IntervalTree, type IntervalEntry } from '../../../../../src/projections/views/live/interval-tree.js';
-import { boundNear, KEY_GENERATORS, compareToBound, type KeyGenerator } from '../../../../support/difficult-keys.js';
-import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../../support/model-test.js';
-import type { TestRandom } from '../../../../support/test-random.js';
+import {
+  boundNear,
+  KEY_GENERATORS,
+  compareToBound,
+  type KeyGenerator,
+} from '../../../../support/random/difficult-keys.js';
+import { assertSame, assertSameList, testAgainstModel, type ModelTest } from '../../../../support/random/model-test.js';
+import type { TestRandom } from '../../../../support/random/test-random.js';
 
 const SIZE_MAX = 150;
 /** The number of parts of each key. Bounds may have fewer. */

@@ -13,8 +13,8 @@ import {
 } from '../../../../../src/entries/index.js';
 import { valueProjection } from '../../../../../src/entries/index.js';
 import { sharedLog } from '../../../../../src/entries/log-shared.js';
-import { BlockMedium } from '../../../../support/memory-block-store.js';
-import { errorOf } from '../../../../support/thrown-errors.js';
+import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
+import { errorOf } from '../../../../support/assertions/thrown-errors.js';
 
 const Order = t.strict({ id: t.string, shop: t.string, price: t.number, tax: t.number });
 const ordersBy = (field: 'price' | 'tax') =>

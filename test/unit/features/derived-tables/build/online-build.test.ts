@@ -12,7 +12,7 @@ import {
   StandaloneProjection,
 } from '../../../../../src/features/derived-tables/build/standalone-projection.js';
 import { OnlineBuild, type OnlineBuildPlan } from '../../../../../src/features/derived-tables/build/online-build.js';
-import { base, events, paid } from '../../../../support/order-projections.js';
+import { base, events, paid } from '../../../../support/stores/order-projections.js';
 
 const Doubled = t.strict({ id: t.string, cents: t.number });
 

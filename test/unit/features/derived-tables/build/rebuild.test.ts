@@ -9,8 +9,8 @@ import {
   table,
   valueProjection,
 } from '../../../../../src/entries/index.js';
-import { base, debts, events, paid, totals } from '../../../../support/order-projections.js';
-import { MemoryMedium } from '../../../../support/memory-byte-log.js';
+import { base, debts, events, paid, totals } from '../../../../support/stores/order-projections.js';
+import { MemoryMedium } from '../../../../support/logs/memory-byte-log.js';
 
 const errors: unknown[] = [];
 afterEach(() => expect(errors.splice(0)).toEqual([]));

@@ -10,8 +10,8 @@ import {
   valueProjection,
 } from '../../../../../src/entries/index.js';
 import { commandOn, createFsm } from '../../../../../src/entries/fsm.js';
-import { base, debts, events, orders, paid, totals } from '../../../../support/order-projections.js';
-import { MemoryMedium } from '../../../../support/memory-byte-log.js';
+import { base, debts, events, orders, paid, totals } from '../../../../support/stores/order-projections.js';
+import { MemoryMedium } from '../../../../support/logs/memory-byte-log.js';
 
 const projections = [debts(), totals(), paid()] as const;
 const make = () => createStore({ tables: base, events, projections });

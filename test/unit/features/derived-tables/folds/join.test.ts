@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { join } from '../../../../../src/entries/folds.js';
 import { table } from '../../../../../src/entries/index.js';
-import { errorOf } from '../../../../support/thrown-errors.js';
+import { errorOf } from '../../../../support/assertions/thrown-errors.js';
 
 const orders = table(t.strict({ id: t.string, customer: t.string, cents: t.Int }), {
   primaryKey: 'id',

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { count, window } from '../../../../../src/entries/folds.js';
-import { errorOf } from '../../../../support/thrown-errors.js';
+import { errorOf } from '../../../../support/assertions/thrown-errors.js';
 
 const Paid = t.strict({ cents: t.Int });
 const valid = { name: 'w', of: { Paid }, every: 1000, measures: { n: count() } };

@@ -14,7 +14,7 @@ import {
   type Transaction,
 } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
-import { fastDisk } from '../../../../support/fast-disk.js';
+import { fastDisk } from '../../../../support/logs/fast-disk.js';
 
 const tables = { people: table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id' }) };
 const Mailed = t.strict({ to: t.string });

@@ -13,10 +13,10 @@ import {
 } from '../../../../../src/entries/index.js';
 import type { EventStream, Snapshot, Transaction } from '../../../../../src/entries/index.js';
 import { sharedLog } from '../../../../../src/entries/log-shared.js';
-import { BlockMedium } from '../../../../support/memory-block-store.js';
-import { MemoryMedium } from '../../../../support/memory-byte-log.js';
-import { account, events, tables } from '../../../../support/paying-machine.js';
-import { errorOf, rejectionOf } from '../../../../support/thrown-errors.js';
+import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
+import { MemoryMedium } from '../../../../support/logs/memory-byte-log.js';
+import { account, events, tables } from '../../../../support/state-machines/paying-machine.js';
+import { errorOf, rejectionOf } from '../../../../support/assertions/thrown-errors.js';
 
 const base = { tables, events, stateHash: true };
 const on = { ...base, streamsAsState: true };

@@ -20,9 +20,9 @@ import { fileLog } from '../../../../../src/entries/log-file.js';
 import type { Disk } from '../../../../../src/log/file/host/disk.js';
 import { nodeDisk } from '../../../../../src/log/file/host/node-disk.js';
 import type { ByteLog, Entry, LogChange } from '../../../../../src/log/byte-log.js';
-import { bodiesAfter, bodyOf, collect, schemaOf } from '../../../../support/byte-log-contract.js';
-import { root } from '../../../../support/repository.js';
-import { snapshotBytes } from '../../../../support/snapshot-bytes.js';
+import { bodiesAfter, bodyOf, collect, schemaOf } from '../../../../support/logs/byte-log-contract.js';
+import { root } from '../../../../support/repository/repository.js';
+import { snapshotBytes } from '../../../../support/logs/snapshot-bytes.js';
 
 let dir: string;
 beforeEach(() => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
 import { rowKey, streamKey } from '../../../../../src/full-store/archive/index-keys.js';
-import { idle } from '../../../../support/background-work.js';
-import { fill, LedgerFolder, type Ledger } from '../../../../support/ledger.js';
-import { MachineDown, SimulatedDisk } from '../../../../support/simulated-disk.js';
+import { idle } from '../../../../support/async/background-work.js';
+import { fill, LedgerFolder, type Ledger } from '../../../../support/stores/ledger.js';
+import { MachineDown, SimulatedDisk } from '../../../../support/logs/simulated-disk.js';
 
 const cents = (store: Ledger, id = 3) => ({
   rows: store.history('accounts', id).map(({ after }) => after?.cents),

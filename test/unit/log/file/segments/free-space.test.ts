@@ -4,11 +4,11 @@ import { describe, expect, it } from 'vitest';
 
 import { openStore, table } from '../../../../../src/entries/index.js';
 import { freeSpaceHead, isFreeSpace } from '../../../../../src/log/file/segments/free-space.js';
-import { collect } from '../../../../support/async-iterables.js';
-import { bodiesAfter, bodyOf, schemaOf } from '../../../../support/byte-log-contract.js';
-import { append, headWith, opened, OPTIONS, PATH } from '../../../../support/open-segment.js';
-import { SimulatedDisk } from '../../../../support/simulated-disk.js';
-import { SimulatedHost } from '../../../../support/simulated-host.js';
+import { collect } from '../../../../support/async/async-iterables.js';
+import { bodiesAfter, bodyOf, schemaOf } from '../../../../support/logs/byte-log-contract.js';
+import { append, headWith, opened, OPTIONS, PATH } from '../../../../support/logs/open-segment.js';
+import { SimulatedDisk } from '../../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../../support/logs/simulated-host.js';
 
 /** One file up to a position, and the other one from there on. */
 function joined(first: Uint8Array, second: Uint8Array, at: number): Uint8Array {

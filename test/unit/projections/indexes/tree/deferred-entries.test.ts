@@ -4,7 +4,7 @@ import { checkTree, treeEntries } from '../../../../../src/features/consistency/
 import { EntryArray } from '../../../../../src/projections/indexes/tree/entry-array.js';
 import { encodePrefix } from '../../../../../src/projections/indexes/tree/key-prefix.js';
 import { OrderedTree } from '../../../../../src/projections/indexes/tree/ordered-tree.js';
-import { TestRandom } from '../../../../support/test-random.js';
+import { TestRandom } from '../../../../support/random/test-random.js';
 
 const OPERATIONS = 30_000;
 

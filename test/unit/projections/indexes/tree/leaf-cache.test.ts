@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { createStore, table, type View } from '../../../../../src/entries/index.js';
 import { ChunkedArray } from '../../../../../src/projections/indexes/chunked-array.js';
 import { Leaves } from '../../../../../src/projections/indexes/tree/leaves.js';
-import { TestRandom } from '../../../../support/test-random.js';
+import { TestRandom } from '../../../../support/random/test-random.js';
 
 const Item = t.strict({ id: t.number, group: t.number, n: t.number });
 const tables = { items: table(Item, { primaryKey: 'id', indexes: { byGroup: ['group'] } }) };

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { createStore, table, type StoreOptions, type ViewOf } from '../../../../../src/entries/index.js';
-import { expectNoErrors, onError, resultsOf } from '../../../../support/live-results.js';
+import { expectNoErrors, onError, resultsOf } from '../../../../support/assertions/live-results.js';
 
 const items = table(t.strict({ id: t.string, n: t.number, group: t.string, tags: t.array(t.string) }), {
   primaryKey: 'id',

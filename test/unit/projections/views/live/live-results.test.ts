@@ -3,7 +3,7 @@ import { take } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { createStore, table, type ViewOf } from '../../../../../src/entries/index.js';
-import { expectNoErrors, onError, resultsOf } from '../../../../support/live-results.js';
+import { expectNoErrors, onError, resultsOf } from '../../../../support/assertions/live-results.js';
 
 const items = table(t.strict({ id: t.string, n: t.number, tags: t.array(t.string) }), {
   primaryKey: 'id',

@@ -1,0 +1,59 @@
+// Old files keep the values of dropped tables and fields. Their names may be defined again, as other identities.
+
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import type { PlacedDefinition } from '../../../codecs/schema-history/placed-definition.js';
+import { hasName, nameOfId, type Identity } from '../../../codecs/schema-history/schema-history.js';
+import { fromEnumValue } from '../../../codecs/shapes/enum-value.js';
+import { dereference, type NamedShapes } from '../../../codecs/shapes/named-shapes.js';
+import type { Shape } from '../../../codecs/shapes/shape.js';
+import { matchesShape } from '../../../codecs/shapes/union-branch.js';
+import type { FieldValue } from '../targets/erasure-plan.js';
+import { withFields } from '../targets/row-patches.js';
+
+const BLANKS = { null: null, plain: null, boolean: false, int: 0, number: 0, bigint: 0n, string: '' };
+
+/** True if two identities have, or have had, a name in common. */
+export function sharesName(one: Identity, other: Identity | undefined): boolean {
+  return other?.ids.some((id) => hasName(one, nameOfId(id))) === true;
+}
+
+/** Removes stored fields, or empties those that their writer required. Returns the same data if nothing changes. */
+export function withoutValues(data: Row, fields: readonly string[], { root }: PlacedDefinition): Row {
+  const blanks = fields.map((name): FieldValue => {
+    const fitting = root.fields
+      .get(name)
+      ?.definitions.filter(({ shape }) => matchesShape(shape, data[name], root.names));
+    const required = fitting?.find(({ optional }) => !optional);
+    return [name, required && blank(required.shape, data[name], root.names)];
+  });
+  return withFields(data, blanks, undefined);
+}
+
+/** A value of the same type that tells nothing. */
+function blank(given: Shape, value: unknown, names: NamedShapes): unknown {
+  const shape = dereference(given, names);
+  switch (shape.kind) {
+    case 'record': {
+      const required = shape.fields.filter(({ optional }) => !optional);
+      return Object.fromEntries(required.map((one) => [one.name, blank(one.shape, (value as Row)[one.name], names)]));
+    }
+    case 'union': {
+      const branch = [null, value].flatMap((one) => shape.branches.filter((of) => matchesShape(of, one, names)))[0]!;
+      return blank(branch, value, names);
+    }
+    case 'tuple':
+      return shape.items.map((item, i) => blank(item, (value as unknown[])[i], names));
+    case 'enum':
+      return fromEnumValue(shape.values[0]!);
+    case 'list':
+      return [];
+    case 'map':
+      return {};
+    case 'date':
+      return new Date(0);
+    case 'bytes':
+      return new Uint8Array();
+    default:
+      return BLANKS[shape.kind];
+  }
+}

@@ -1,0 +1,127 @@
+import { EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
+import type { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
+import { migratingReaders, type SchemaReaders } from '../../../codecs/evolution/schema-readers.js';
+import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import { BatchDecoder } from '../../../log/format/batch-coder.js';
+import { decodeSnapshot, type SnapshotFile } from '../../../log/format/snapshot-decoder.js';
+import { MemoirError } from '../../../platform/errors.js';
+import { platform } from '../../../platform/platform.js';
+import { inSlices, SLICE_MS } from '../../../platform/time-slices.js';
+import { isInlineName } from './inline-values.js';
+import type { Scrubber } from '../scrubbing/scrubber.js';
+import { SnapshotContent } from '../storage/snapshot-content.js';
+import { storedFields } from './stored-names.js';
+
+/**
+ * Runs the migration steps on what an erasure is about to write: they must accept it, and bring no value back. Nor may
+ * an alias by which one field is a copy of another.
+ */
+export class MigrationCheck {
+  readonly #scrubber: Scrubber;
+  readonly #table: string;
+  readonly #hasCopies: boolean;
+  readonly #readers: SchemaReaders;
+  readonly #decoder: BatchDecoder;
+
+  private constructor(codec: ByteCodec, mapping: SchemaMapping, scrubber: Scrubber, table: string) {
+    this.#scrubber = scrubber;
+    this.#table = table;
+    this.#hasCopies = hasCopies(mapping, table);
+    this.#readers = migratingReaders(codec, mapping.written, mapping.today, 'the log');
+    this.#decoder = new BatchDecoder(this.#readers);
+  }
+
+  /** Undefined if no step or copy applies to data of the stored schema. @param table that of the erased row */
+  static of(codec: ByteCodec, mapping: SchemaMapping, scrubber: Scrubber, table: string): MigrationCheck | undefined {
+    const hasSteps = mapping.written.tables.some(
+      ({ name, version }) => version < (mapping.tableOf(name)?.version ?? 0),
+    );
+    return hasSteps || mapping.hasEventSteps || hasCopies(mapping, table)
+      ? new MigrationCheck(codec, mapping, scrubber, table)
+      : undefined;
+  }
+
+  /** @throws `SchemaIncompatible` */
+  batch(body: Uint8Array, changed: Uint8Array, offset: number): void {
+    const place = { what: `batch ${offset}`, advice: 'drop these batches first, with `compact` or `retain`', offset };
+    const before = this.#decoder.decode(body);
+    const after = changed === body ? before : this.#tried(() => this.#decoder.decode(changed), place);
+    const inTable = ({ table }: { readonly table: string }): boolean => table === this.#table;
+    if (!equalPlain(this.#scrubber.batch(before).changes.filter(inTable), after.changes.filter(inTable)))
+      throw this.#rowError(place);
+    if (this.#scrubber.batch(after).events !== after.events) throw composedError(place);
+  }
+
+  /** @throws (rejects) `SchemaIncompatible` */
+  async snapshot(file: SnapshotFile, changed: SnapshotFile): Promise<void> {
+    const { offset } = file;
+    const advice = 'save two snapshots after later transactions, which replace it';
+    const place = { what: `the snapshot of offset ${offset}`, advice, offset };
+    const expected = await this.#read(file);
+    const found = await this.#read(changed).catch((error: unknown) => {
+      throw unreadableError(error, place);
+    });
+    expected.scrub(this.#scrubber, offset);
+    if (!equalPlain([...expected.rowsOf(this.#table)], [...found.rowsOf(this.#table)])) throw this.#rowError(place);
+    for (const row of found.rowsOf(EVENTS_TABLE))
+      if (this.#scrubber.copy(EVENTS_TABLE, row)['data'] !== row['data']) throw composedError(place);
+  }
+
+  async #read(file: SnapshotFile): Promise<SnapshotContent> {
+    const content = new SnapshotContent();
+    for await (const _ of inSlices(decodeSnapshot(file, this.#readers, content), SLICE_MS, platform));
+    return content;
+  }
+
+  #tried<A>(read: () => A, place: Place): A {
+    try {
+      return read();
+    } catch (error) {
+      throw unreadableError(error, place);
+    }
+  }
+
+  #rowError({ what, advice, offset }: Place): MemoirError {
+    const hasFields = this.#scrubber.patches.all[0]!.fields !== undefined;
+    const copy = hasFields && this.#hasCopies ? ', or an alias that copies a field' : '';
+    const changed = hasFields ? 'the field or the key' : 'the key';
+    const reason = `${this.#table}: rows of ${what} are from before a migration step that changes ${changed}${copy}`;
+    const ways = [
+      copy && 'Give the field and its copy the same value. ',
+      hasFields ? 'Erase the whole row, if its key has stayed the same, or' : 'To erase the row,',
+    ];
+    const message = `${reason}. Nothing was erased. ${ways.join('')} ${advice}`;
+    return new MemoirError('SchemaIncompatible', message, { table: this.#table, offset, reasons: [reason] });
+  }
+}
+
+/** True if stored rows of a table lack a field that is a copy of another one. */
+function hasCopies(mapping: SchemaMapping, table: string): boolean {
+  return mapping.written.tables.some((stored) => {
+    const now = mapping.tableOf(stored.name);
+    if (now?.name !== table) return false;
+    const { copies, namesOf } = storedFields(mapping.asWritten(stored), mapping.asDefined(now));
+    return copies!.some((field) => namesOf(field).every(isInlineName));
+  });
+}
+
+interface Place {
+  readonly what: string;
+  /** How to get rid of these data. */
+  readonly advice: string;
+  readonly offset: number;
+}
+
+function unreadableError(cause: unknown, { what, advice, offset }: Place): unknown {
+  if (!(cause instanceof MemoirError) || cause.code !== 'SchemaIncompatible') return cause;
+  const reason = `a migration step fails on ${what} without the erased values: ${cause.message}`;
+  const message = `${reason}. Nothing was erased. Let the step accept them, give other \`fields\`, or ${advice}`;
+  return new MemoirError('SchemaIncompatible', message, { offset, reasons: [reason], cause });
+}
+
+function composedError({ what, advice, offset }: Place): MemoirError {
+  const reason = `a migration step composes an erased text from an event of ${what}`;
+  const message = `${reason}. Nothing was erased. Pass its parts in \`texts\`, too, or ${advice}`;
+  return new MemoirError('SchemaIncompatible', message, { offset, reasons: [reason] });
+}

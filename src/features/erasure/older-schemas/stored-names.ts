@@ -1,0 +1,173 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import type { CurrentRowSchema } from '../../../codecs/evolution/current-schema.js';
+import { storedEventOf } from '../../../codecs/evolution/event-rows.js';
+import { canReadTable } from '../../../codecs/evolution/incompatibilities.js';
+import type { EventOrigin } from '../../../codecs/evolution/migration-steps.js';
+import { rowConverter } from '../../../codecs/evolution/row-converter.js';
+import type { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
+import type { PlacedDefinition } from '../../../codecs/schema-history/placed-definition.js';
+import { allPositions } from '../../../codecs/schema-history/position.js';
+import { findIdentity } from '../../../codecs/schema-history/schema-history.js';
+import type { TableSchema } from '../../../codecs/schema/store-schema.js';
+import { sharesName, withoutValues } from './dropped-values.js';
+import { fixedTextsOf, type FixedTexts } from '../texts/fixed-texts.js';
+import { inlineName, splitInline } from './inline-values.js';
+import type { NamesOf } from '../targets/row-patches.js';
+
+/** How stored data correspond to the definitions. */
+export interface StoredNames {
+  /** Undefined if it is not defined. */
+  readonly table: (stored: string) => StoredTable | undefined;
+  readonly isDropped: (stored: string) => boolean;
+  /** True if a stored table is dropped, and had a name of a defined one. */
+  readonly isDroppedAs: (stored: string, table: string) => boolean;
+  /** @param version that of a row with an event; default: the one that the data define the type with */
+  readonly event: (stored: string, version?: number) => StoredEventType;
+}
+
+/** How the fields of a stored table or event type correspond to those of its definition. */
+export interface StoredFields {
+  readonly namesOf: NamesOf;
+  /** The stored fields that are dropped, and had a name of a defined one. */
+  readonly droppedAs: NamesOf;
+  /** Removes the values of such fields from data, which may have inline values. */
+  readonly withoutDropped: (data: Row, fields: readonly string[]) => Row;
+  /** True if the writer defined a field that is dropped now, to which the present codec does not apply. */
+  readonly hasDropped?: boolean;
+  /** The defined fields that get the value of another field in data that were written without them. */
+  readonly copies?: readonly string[];
+  /** Those of the stored data; undefined if they are the present ones. */
+  readonly fixed?: FixedTexts;
+}
+
+export interface StoredTable extends StoredFields {
+  /** Its present name. */
+  readonly name: string;
+  /** Its stored fields that the definition lacks, unless a migration step may read them. */
+  readonly removed: readonly string[];
+  /** True if rows of a projection have fields that its folds no longer write, so that they can only be searched. */
+  readonly isOutdated: boolean;
+}
+
+export interface StoredEventType extends StoredFields {
+  /** Its present name; undefined if it is not defined. */
+  readonly name: string | undefined;
+  readonly isMigrated: boolean;
+  /** True if another release has migration steps for it that this one lacks. */
+  readonly hasForeignSteps: boolean;
+  /** Converts data, which may have inline values. @throws `SchemaIncompatible` */
+  readonly toPresent: (data: Row, origin: EventOrigin) => Row;
+}
+
+const SAME_FIELDS: StoredFields = { namesOf: (field) => [field], droppedAs: () => [], withoutDropped: (data) => data };
+
+/** For data that are converted already. */
+export const SAME_NAMES: StoredNames = {
+  table: (name) => ({ ...SAME_FIELDS, name, removed: [], isOutdated: false }),
+  isDropped: () => false,
+  isDroppedAs: () => false,
+  event: (name) => ({ ...SAME_FIELDS, name, isMigrated: false, hasForeignSteps: false, toPresent: withoutInline }),
+};
+
+export function storedNames(mapping: SchemaMapping): StoredNames {
+  const tables = new Map(mapping.written.tables.map((table) => [table.name, storedTable(mapping, table)]));
+  const events = new Map<string, StoredEventType>();
+  return {
+    table: (stored) => tables.get(stored),
+    isDropped: (stored) => mapping.isDropped('tables', stored),
+    isDroppedAs: (stored, table) => isDroppedAs(mapping, stored, table),
+    event(type, version = mapping.written.events?.find(({ name }) => name === type)?.version ?? 1) {
+      const key = `${version} ${type}`;
+      if (!events.has(key)) events.set(key, storedEventType(mapping, type, version));
+      return events.get(key)!;
+    },
+  };
+}
+
+/** See `StoredNames`. */
+export function isDroppedAs(mapping: SchemaMapping, stored: string, table: string): boolean {
+  if (!mapping.isDropped('tables', stored)) return false;
+  const now = mapping.today.tables.find(({ name }) => name === table);
+  return now !== undefined && sharesName(mapping.identityOf('tables', stored)!, mapping.asDefined(now).identity);
+}
+
+function storedTable(mapping: SchemaMapping, stored: TableSchema): StoredTable | undefined {
+  const now = mapping.tableOf(stored.name);
+  if (now === undefined) return undefined;
+  const writer = mapping.asWritten(stored);
+  const fields = storedFields(writer, mapping.asDefined(now), stored.primaryKey);
+  const read = new Set([...mapping.asDefined(now).root.fields.keys()].flatMap(fields.namesOf));
+  const unread = [...writer.root.fields.keys()].filter((name) => !read.has(name));
+  const isMigrated = now.version !== stored.version;
+  const isOutdated = now.isDerived === true && (isMigrated || unread.length > 0 || !canReadTable(mapping, now.name));
+  return { ...fields, name: now.name, removed: isMigrated ? [] : unread, isOutdated };
+}
+
+function storedEventType(mapping: SchemaMapping, type: string, version: number): StoredEventType {
+  const { id, writer } = storedEventOf(mapping, { type, version });
+  const now: CurrentRowSchema | undefined = mapping.eventWithId(id);
+  const identity = findIdentity(mapping.history.events, id);
+  const hasForeignSteps = identity?.dropped === undefined && (identity?.version ?? 0) > (now?.version ?? version);
+  if (now === undefined || now.version < version)
+    return { ...SAME_NAMES.event(type), name: undefined, hasForeignSteps };
+  const convert = rowConverter(mapping, writer, now);
+  const reader = mapping.asDefined(now);
+  const fields = storedFields(writer, reader);
+  // A delivery in a file without a record can have the names of an earlier release.
+  const formerNames = (field: string): readonly string[] => {
+    const position = mapping.written.record === undefined ? reader.root.fields.get(field) : undefined;
+    return position === undefined ? [] : reader.idsAt(position).filter((one) => !writer.root.fields.has(one));
+  };
+  return {
+    ...fields,
+    namesOf: (field) => [...fields.namesOf(field), ...formerNames(field)],
+    name: now.name,
+    isMigrated: version < now.version,
+    hasForeignSteps,
+    toPresent(data, origin) {
+      const { object, values } = splitInline(data);
+      return convert(object, values, origin).row;
+    },
+  };
+}
+
+/** @param key the stored primary key, which stays even if its fields are dropped */
+export function storedFields(
+  writer: PlacedDefinition,
+  reader: PlacedDefinition,
+  key: readonly string[] = [],
+): StoredFields {
+  const namesOf: NamesOf = (field) => {
+    const position = reader.root.fields.get(field);
+    return position === undefined ? [] : namesWithIds(writer, reader.idsAt(position));
+  };
+  const isAllDropped = writer.identity?.dropped !== undefined;
+  const dropped = writer.identity?.fields?.filter((one) => isAllDropped || one.dropped !== undefined) ?? [];
+  const droppedAs: NamesOf = (field) => {
+    const position = reader.root.fields.get(field);
+    const identity = position && reader.identityAt(position);
+    const ids = dropped.filter((one) => sharesName(one, identity)).flatMap((one) => one.ids);
+    return namesWithIds(writer, ids).filter((name) => !key.includes(name));
+  };
+  return {
+    namesOf,
+    droppedAs,
+    withoutDropped: (data, fields) => withoutValues(data, fields.flatMap(droppedAs), writer),
+    copies: [...reader.root.fields.values()]
+      .filter((one) => reader.copiedIdsAt(one).length > 0)
+      .map(({ name }) => name),
+    hasDropped: allPositions(writer.root).some((position) => writer.identityAt(position)?.dropped !== undefined),
+    fixed: fixedTextsOf(writer.row),
+  };
+}
+
+function namesWithIds(writer: PlacedDefinition, ids: readonly string[]): readonly string[] {
+  // The data of a type that their writer did not define have ids as names.
+  if (writer.row.kind === 'plain') return ids;
+  const stored = ids.flatMap((id) => [...writer.root.fields.values()].filter((one) => writer.idAt(one) === id));
+  return [...stored.map(({ name }) => name), ...ids.map(inlineName)];
+}
+
+function withoutInline(data: Row): Row {
+  return splitInline(data).object;
+}

@@ -1,0 +1,243 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { kindOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
+import { compactedError } from '../../../log/position.js';
+import { MemoirError } from '../../../platform/errors.js';
+import { platform } from '../../../platform/platform.js';
+import type { ProjectionDefinition } from '../../derived-tables/definition/projection.js';
+import type { Engine } from '../../../projections/tables/engine.js';
+import type { ErasuresSince } from '../../../log/erasures.js';
+import type { Revision } from '../../derived-tables/build/standalone-projection.js';
+import type { OpenTransaction } from '../../../txn/transaction.js';
+import { changeOf } from '../../../txn/writes/row-change.js';
+import { canBuild } from '../../derived-tables/new-build.js';
+import type { OlderBatches } from '../../derived-tables/refolded-batches.js';
+import { eraseCopies } from '../scrubbing/erase-copies.js';
+import { eraseFromMemory, erasureOf } from '../storage/erase-from-memory.js';
+import type { ErasureParts } from '../erasure-parts.js';
+import { rowId, type CommittedPlan, type RowPatch, type StoreErasure } from '../targets/erasure-plan.js';
+import { batchesInMemory, forEachInSlices, History } from '../storage/history.js';
+import { Refold } from './refold.js';
+import { correctingChanges } from '../targets/row-patches.js';
+import { Scrubber } from '../scrubbing/scrubber.js';
+
+export interface FollowerParts {
+  /** The store that is followed. */
+  readonly source: ErasureParts;
+  readonly older: OlderBatches | undefined;
+  /** The store that has the projection's tables. */
+  readonly parts: ErasureParts;
+  readonly definition: () => ProjectionDefinition;
+}
+
+/** What a projection does in addition when it folds its next batch. */
+export interface Correction extends Revision {
+  /** The sequences of that batch. Known once `before` was called. */
+  readonly sequences?: () => AnyBatch['sequences'];
+}
+
+/** By store, the projections that follow it. */
+const followers = new WeakMap<ErasureParts, Set<FollowerParts>>();
+
+/** The names of the projections that follow a store, and cannot be folded again. */
+export function searchedFollowers(source: ErasureParts): readonly string[] {
+  const searched = [...(followers.get(source) ?? [])].filter((one) => !canBuild(source, one.older, one.definition()));
+  return searched.map(({ definition }) => definition().name);
+}
+
+/**
+ * Passes the erasures of a store on to a projection that follows it. What the projection has folded so far may have
+ * erased values, and the batches that are left have none: so it is corrected with its next batch, wherever that is.
+ */
+export class FollowerErasures {
+  readonly #follower: FollowerParts;
+  #since: ErasuresSince<StoreErasure>;
+
+  constructor(follower: FollowerParts) {
+    const { source } = follower;
+    this.#follower = follower;
+    this.#since = source.erasures.fromNow();
+    followers.set(source, (followers.get(source) ?? new Set<FollowerParts>()).add(follower));
+  }
+
+  /** True if the next batch must be folded by `foldNext`. */
+  get isPending(): boolean {
+    return this.#since().length > 0;
+  }
+
+  /** Call when the projection has been built again. */
+  forget(): void {
+    this.#since = this.#follower.source.erasures.fromNow();
+  }
+
+  close(): void {
+    followers.get(this.#follower.source)!.delete(this.#follower);
+    this.forget();
+  }
+
+  /**
+   * Corrects the projection and its history. Does nothing if the source is erased or restored meanwhile.
+   *
+   * @param skipped the batches that the projection has parked
+   * @param fold folds the next batch, unless the projection has ended or must be built again
+   */
+  async foldNext(skipped: readonly number[], fold: (correction: Correction | undefined) => Promise<void>) {
+    const { source, parts } = this.#follower;
+    await source.erasures.whenIdle();
+    const { erasures, epoch } = source.log;
+    const plans = this.#since().flatMap((erasure) => erasure.plans());
+    if (plans.length === 0) return;
+    const { scrubbers, correction } = await this.#prepare(plans, skipped);
+    if (source.log.erasures !== erasures || source.log.epoch !== epoch) return;
+    const offset = parts.log.head + 1;
+    const later = source.erasures.fromNow();
+    const end = parts.erasures.begin(erasureOf(scrubbers));
+    try {
+      await fold(correction);
+      if (parts.log.head < offset) return;
+      this.#since = later;
+      // Followers that wait for the batch get it as it was committed.
+      await platform.pause();
+      for (const scrubber of scrubbers) await forEachInSlices(eraseFromMemory(parts, scrubber, offset));
+    } finally {
+      end(parts.log.head >= offset);
+    }
+  }
+
+  async #prepare(plans: readonly CommittedPlan[], skipped: readonly number[]) {
+    const { source, older, parts } = this.#follower;
+    const definition = this.#follower.definition();
+    const create = (): Scrubber[] => plans.map((plan) => scrubberFor(plan, parts, definition));
+    if (canBuild(source, older, definition)) {
+      const scrubbers = create();
+      if (!scrubbers.some((scrubber) => scrubber.affects(definition))) return { scrubbers, correction: undefined };
+      const refold = await this.#refold(definition, scrubbers, skipped);
+      if (refold !== undefined) return { scrubbers, correction: replacement(refold, scrubbers, parts) };
+    }
+    const scrubbers = create();
+    for (const { searched } of scrubbers) for (const table of definition.tables.keys()) searched.set(table, Infinity);
+    return { scrubbers, correction: search(scrubbers, definition) };
+  }
+
+  /** Folds again what the projection has folded. Returns undefined if that is impossible. */
+  async #refold(definition: ProjectionDefinition, scrubbers: readonly Scrubber[], skipped: readonly number[]) {
+    const { parts } = this.#follower;
+    const scrubber = scrubbers.at(-1)!;
+    const history = new History(parts, batchesInMemory(parts));
+    const scrubRow = rowScrubber(scrubbers);
+    const refold = new Refold({ parts, definitions: [definition], scrubber, scrubRow, correctedAt: history.head + 1 });
+    const isSkipped = new Set(skipped);
+    const fold = (batch: AnyBatch): void => {
+      if (isSkipped.has(batch.offset)) refold.skip(batch);
+      else refold.fold(batch, parts.log.find(batch.offset)?.changes);
+    };
+    try {
+      const erasure = erasureOf(scrubbers);
+      // The projection's history may be longer than that of the source.
+      await history.forEachBatch((batch) => void erasure.batch(batch));
+      for (const { findings } of scrubbers) for (const touched of findings.touched) scrubber.findings.touch(...touched);
+      if (definition.from === 'log') await this.#refoldSource(refold, history, fold);
+      else {
+        await refold.load(history);
+        await history.forEachBatch((batch) => fold(erasure.batch(batch)));
+      }
+      return refold;
+    } catch (error) {
+      if (error instanceof MemoirError && error.code !== 'StoreClosed') return undefined;
+      throw error;
+    } finally {
+      history.close();
+    }
+  }
+
+  /** The projection's own batches have no events, and begin where it was built. */
+  async #refoldSource(refold: Refold, history: History, fold: (batch: AnyBatch) => void): Promise<void> {
+    const { source, older, parts } = this.#follower;
+    const { retained: log, retention } = source;
+    const { floor, head } = history;
+    refold.startComparing(history);
+    if (head === 0) return;
+    let next = 1;
+    const batches = log.floor === 1 ? log.read(1, head) : older?.readOlder(head);
+    if (batches === undefined) throw compactedError(log, 1);
+    const release = log.floor === 1 ? retention.pinBatches('erase()', () => next) : undefined;
+    try {
+      await forEachInSlices(batches, (batch) => {
+        parts.streams.checkOpen();
+        fold(batch);
+        next = batch.offset + 1;
+        return next === floor ? refold.compareOldest(history) : undefined;
+      });
+    } finally {
+      release?.();
+    }
+  }
+}
+
+/** The store that is followed may have other tables with the names of the projection's. */
+function scrubberFor({ plan, offset }: CommittedPlan, parts: ErasureParts, { tables }: ProjectionDefinition): Scrubber {
+  const [target, ...others] = plan.patches;
+  const patches: [RowPatch, ...RowPatch[]] = [
+    tables.has(target.table) ? { ...target, table: '' } : target,
+    ...others.filter(({ table }) => !tables.has(table)),
+  ];
+  const searched = (plan.searched ?? []).filter(([table]) => !tables.has(table));
+  return Scrubber.of({ plan: { ...plan, patches, searched }, offset }, parts);
+}
+
+function rowScrubber(scrubbers: readonly Scrubber[]) {
+  return (table: string, key: unknown, row: Row, offset: number): Row | undefined =>
+    scrubbers.reduce<Row | undefined>((left, scrubber) => left && scrubber.row(table, key, left, offset), row);
+}
+
+/** Replaces all tables by those that were folded again, before the batch is folded. */
+function replacement(refold: Refold, scrubbers: readonly Scrubber[], { incomplete, log }: ErasureParts): Correction {
+  return {
+    before(tx, batch) {
+      refold.replaceTables(tx, refold.tables);
+      return rebased(batch, tx.engine);
+    },
+    after: (tx) => changesOf(tx, scrubbers),
+    sequences: () => incomplete.sequencesFor(refold.incomplete, log.head + 1),
+  };
+}
+
+/** Folds the erasure as a change of the sources, together with the batch, and then searches the projection's tables. */
+function search(scrubbers: readonly Scrubber[], { sources, tables }: ProjectionDefinition): Correction {
+  const scrubRow = rowScrubber(scrubbers);
+  return {
+    before({ engine, offset }, batch) {
+      const inBatch = new Set(batch.changes.map(({ table, key }) => rowId(table, key)));
+      const erased: AnyChange[] = [];
+      for (const name of sources.keys()) {
+        const table = engine.tables.get(name)!;
+        for (const [, row] of table.rows.entries()) {
+          const key = row && table.keyOf(row);
+          const scrubbed = row && scrubRow(name, key, row, offset - 1);
+          if (scrubbed !== row && !inBatch.has(rowId(name, key))) erased.push(changeOf(table, row, scrubbed));
+        }
+      }
+      return rebased({ ...batch, changes: [...erased, ...batch.changes] }, engine);
+    },
+    after(tx) {
+      for (const scrubber of scrubbers) for (const table of tables.keys()) eraseCopies(tx, table, scrubber);
+      return changesOf(tx, scrubbers);
+    },
+  };
+}
+
+function changesOf(tx: OpenTransaction, scrubbers: readonly Scrubber[]): readonly AnyChange[] {
+  return correctingChanges(
+    tx,
+    scrubbers.flatMap(({ patches }) => patches.all),
+  );
+}
+
+/** A batch whose changes begin with the rows that the projection has. */
+function rebased(batch: AnyBatch, { tables }: Engine): AnyBatch {
+  const changes = batch.changes.flatMap(({ table: name, key, after }) => {
+    const table = tables.get(name);
+    const before = table?.rowByKey(table.toPrimaryKey(key));
+    return (before ?? after) === undefined ? [] : [{ table: name, key, kind: kindOf(before, after), before, after }];
+  });
+  return { ...batch, changes };
+}

@@ -1,0 +1,131 @@
+import type { AnyBatch } from '../../../log/batch.js';
+import { MemoirError } from '../../../platform/errors.js';
+import type { ProjectionDefinition } from '../../derived-tables/definition/projection.js';
+import { applyChange } from '../../../projections/tables/apply-batch.js';
+import type { OpenTransaction } from '../../../txn/transaction.js';
+import { changeOf } from '../../../txn/writes/row-change.js';
+import { eraseCopies } from '../scrubbing/erase-copies.js';
+import type { ErasureParts } from '../erasure-parts.js';
+import type { History } from '../storage/history.js';
+import { Refold } from './refold.js';
+import type { Scrubber } from '../scrubbing/scrubber.js';
+
+type Definitions = readonly ProjectionDefinition[];
+
+/**
+ * Corrects the projections of a store for an erasure. Those whose input changes are folded again. Those for which that
+ * is impossible fold the erasure, and are then searched for the old texts.
+ */
+export class ProjectionCorrections {
+  readonly searched: Definitions;
+  readonly #parts: ErasureParts;
+  readonly #all: Definitions;
+  #refolded: Definitions = [];
+  #refold: Refold | undefined;
+  /** The newest batch that was folded again. */
+  #last: Pick<AnyBatch, 'offset' | 'id'>;
+
+  /** @param failed the projections that an earlier attempt could not fold again */
+  constructor(parts: ErasureParts, history: History, failed: ReadonlySet<string>) {
+    this.#parts = parts;
+    this.#all = parts.projector?.definitions ?? [];
+    this.searched = withReaders(
+      this.#all,
+      ({ name, from }) => failed.has(name) || (from === 'log' && history.floor > 1),
+    );
+    this.#last = { offset: history.head, id: parts.committer.find(history.head)?.id };
+  }
+
+  get refolded(): Definitions {
+    return this.#refolded;
+  }
+
+  /** The first state in which a projection has lost rows, by its name. */
+  get incomplete(): ReadonlyMap<string, number> {
+    return this.#refold?.incomplete ?? new Map();
+  }
+
+  /** The first state from which rows were removed, after a number of them were. */
+  removedSince(count: number): number {
+    return (this.#refold?.removed.slice(count) ?? []).reduce((first, { from }) => Math.min(first, from!), Infinity);
+  }
+
+  get removedCount(): number {
+    return this.#refold?.removed.length ?? 0;
+  }
+
+  /** Folds the history again. The scrubber must have seen it. @throws `ProjectionFailed`, `ImpureFold` */
+  async refold(history: History, scrubber: Scrubber): Promise<void> {
+    const definitions = this.#affected(scrubber);
+    this.#refolded = definitions;
+    if (definitions.length === 0) return;
+    const refold = new Refold({ parts: this.#parts, definitions, scrubber, scrubRow: scrubber.row.bind(scrubber) });
+    this.#refold = refold;
+    await refold.load(history);
+    await history.forEachBatch((batch) => refold.fold(scrubber.batch(batch), batch.changes));
+    // Old snapshots and replicas can have states before the oldest batch.
+    if (history.floor > 1) for (const table of tablesOf(definitions)) scrubber.searched.set(table, history.floor - 1);
+  }
+
+  /** Folds the batches up to an offset that were appended since. Yields after each. */
+  *catchUp(scrubber: Scrubber, to: number): Generator<undefined> {
+    const { committer } = this.#parts;
+    while (this.#last.offset < Math.min(to, committer.head, scrubber.last - 1) && !this.#isReverted) {
+      const batch = committer.find(this.#last.offset + 1)!;
+      const scrubbed = scrubber.batch(batch);
+      this.#refold?.fold(scrubbed, batch.changes);
+      this.#last = batch;
+      yield undefined;
+    }
+  }
+
+  /** True if a projection was replaced meanwhile, or new batches affect another one. */
+  isOutdated(scrubber: Scrubber): boolean {
+    const present = this.#parts.projector?.definitions ?? [];
+    if (present.some((one) => !this.#all.includes(one)) || this.#isReverted) return true;
+    return this.#affected(scrubber).length > this.#refolded.length;
+  }
+
+  /** Corrects the tables within the transaction of the erasure. @param own that batch, without the erased values */
+  write(tx: OpenTransaction, own: AnyBatch, scrubber: Scrubber): void {
+    const { engine } = tx;
+    const { projector, incomplete } = this.#parts;
+    this.#refold?.replaceTables(tx);
+    for (const change of this.#refold?.preview(own) ?? []) applyChange(engine, tx.offset, change);
+    for (const { name, tables } of this.searched) {
+      projector!.foldInto(name, tx, engine.changes(changeOf));
+      for (const table of tables.keys()) eraseCopies(tx, table, scrubber);
+    }
+    for (const [name, last] of Object.entries(incomplete.sequencesFor(this.incomplete, tx.offset) ?? {}))
+      tx.recordSequence(name, last);
+  }
+
+  /** The projections that an error shows cannot be folded again. */
+  failedBy(error: unknown): readonly string[] {
+    if (!(error instanceof MemoirError)) return [];
+    const isCause = ({ name, from }: ProjectionDefinition): boolean =>
+      error.code === 'BatchTooLarge' ? from === 'log' : error.projection === name;
+    return this.#refolded.filter(isCause).map(({ name }) => name);
+  }
+
+  /** True if a pending batch was folded, and another process has written to the log first. */
+  get #isReverted(): boolean {
+    const { offset, id } = this.#last;
+    return this.#refold !== undefined && (this.#parts.committer.find(offset)?.id ?? id) !== id;
+  }
+
+  #affected(scrubber: Scrubber): Definitions {
+    return withReaders(this.#all, (one) => scrubber.affects(one)).filter((one) => !this.searched.includes(one));
+  }
+}
+
+export function tablesOf(definitions: Definitions): readonly string[] {
+  return definitions.flatMap(({ tables }) => [...tables.keys()]);
+}
+
+/** The projections that pass a test, and those that read their tables, in the same order. */
+function withReaders(all: Definitions, test: (one: ProjectionDefinition) => boolean): Definitions {
+  const found: ProjectionDefinition[] = [];
+  for (const one of all) if (test(one) || tablesOf(found).some((table) => one.sources.has(table))) found.push(one);
+  return found;
+}

@@ -1,0 +1,161 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import type { EventDefinition } from '../../events/event.js';
+import type { AnyEvent, Meta } from '../../../log/batch.js';
+import type { ErasureParts } from '../erasure-parts.js';
+import type { ErasureDoubt } from '../erasure-types.js';
+import type { ReplacementCheck } from '../texts/check-replacements.js';
+import { DeclaredFields } from '../targets/declared-fields.js';
+import type { ErasurePlan, OldText } from '../targets/erasure-plan.js';
+import type { Findings } from '../findings.js';
+import { fixedTextsOf, WITHOUT_CODEC, type FixedTexts } from '../texts/fixed-texts.js';
+import { withoutHiddenTexts } from '../texts/hidden-texts.js';
+import type { RowPatches } from '../targets/row-patches.js';
+import { TextReplacer } from '../texts/text-replacer.js';
+import type { EventOrigin } from '../../../codecs/evolution/migration-steps.js';
+import { MemoirError } from '../../../platform/errors.js';
+import type { StoredEventType } from '../older-schemas/stored-names.js';
+
+/** The batch that data come from. */
+export interface Origin extends EventOrigin {
+  readonly offset: number;
+  /** True if it has changed the erased row, and no other row of its table. */
+  readonly isOwn: boolean;
+}
+
+type Place = Pick<ErasureDoubt, 'offset' | 'place' | 'event'>;
+
+export interface DataScrubberParts {
+  readonly settings: Pick<ErasureParts['settings'], 'events' | 'personalMeta'>;
+  readonly patches: RowPatches;
+  readonly findings: Findings;
+}
+
+/** Erases values from events, `meta` and names: declared fields exactly, and the rest by searching for old texts. */
+export class DataScrubber {
+  /** The texts that are replaced in all data that declare nothing. */
+  readonly everywhere: TextReplacer;
+  /** All texts, which are replaced in data that are about the erased row. */
+  readonly all: TextReplacer;
+  /** Set until it is certain that all replaced data are valid. */
+  check: ReplacementCheck | undefined;
+  readonly #events: ReadonlyMap<string, EventDefinition>;
+  readonly #findings: Findings;
+  readonly #declared: DeclaredFields;
+  readonly #chosen: TextReplacer;
+  /** The texts that are not replaced everywhere, by the reason. */
+  readonly #doubtful: readonly (readonly [ErasureDoubt['reason'], TextReplacer])[];
+  readonly #keys: TextReplacer;
+
+  constructor({ texts, spared, keys = [] }: ErasurePlan, { settings, patches, findings }: DataScrubberParts) {
+    const replacer = (isWanted: (text: OldText) => boolean | undefined): TextReplacer =>
+      new TextReplacer(texts.filter(isWanted), spared);
+    this.#events = settings.events;
+    this.#findings = findings;
+    this.#declared = new DeclaredFields(patches, settings.personalMeta);
+    this.everywhere = replacer(({ isEverywhere }) => isEverywhere);
+    this.all = replacer(() => true);
+    this.#chosen = replacer(({ isChosen }) => isChosen);
+    this.#doubtful = [
+      ['shared', replacer(({ isShared }) => isShared)],
+      ['short', replacer(({ isEverywhere, isShared }) => !isEverywhere && isShared !== true)],
+    ];
+    this.#keys = new TextReplacer(
+      keys.map((old) => ({ old, by: '', isExact: true })),
+      spared,
+    );
+  }
+
+  /** True if data have a text that is replaced only if they are about the erased row. */
+  hasDoubtfulText(data: unknown): boolean {
+    return this.#doubtful.some(([, texts]) => texts.occursIn(data));
+  }
+
+  /** True if the id of a batch, or the name of a stream, has an old text and goes. */
+  isGone(name: string | undefined, place: Place): boolean {
+    if (name === undefined || !this.all.occursIn(name)) return false;
+    if (this.everywhere.isIn(name)) return true;
+    this.#listKept(name, WITHOUT_CODEC, place);
+    return false;
+  }
+
+  /** The fields that the definition of a stored event type declares as personal, under their stored names. */
+  personalFields({ name, namesOf, droppedAs }: StoredEventType): readonly string[] {
+    const rules = (name === undefined ? undefined : this.#events.get(name)?.personal) ?? [];
+    return rules
+      .flatMap(({ fields }) => [...fields.keys()])
+      .flatMap((field) => [...namesOf(field), ...droppedAs(field)]);
+  }
+
+  /** An event that was in a stream with an old text in its name is in no stream. @throws `SchemaIncompatible` */
+  event(event: AnyEvent, origin: Origin, stored: StoredEventType): AnyEvent {
+    const { type, stream } = event;
+    const { offset } = origin;
+    const definition = stored.name === undefined ? undefined : this.#events.get(stored.name);
+    const fixed = definition === undefined ? WITHOUT_CODEC : fixedTextsOf(definition.shape);
+    const place = { offset, place: 'event', event: type } as const;
+    const context = origin.isOwn || [stream, event.data];
+    const data =
+      definition?.personal === undefined
+        ? this.#searched(event.data, fixed, context, place)
+        : this.#unsearched(this.#withoutDeclared(event, definition, stored, origin), fixed, place);
+    if (data !== event.data && stored.hasForeignSteps) throw foreignStepsError(type, offset);
+    if (data !== event.data && stored.hasDropped !== true) this.check?.event(type, event.data, data);
+    if (this.isGone(stream, { ...place, place: 'stream' }))
+      return { ...event, data, stream: undefined, position: undefined };
+    return data === event.data ? event : { ...event, data };
+  }
+
+  meta(meta: Meta, { offset, isOwn }: Pick<Origin, 'offset' | 'isOwn'>): Meta {
+    const place = { offset, place: 'meta' } as const;
+    const { inMeta } = this.#declared;
+    if (inMeta.size === 0) return this.#searched(meta, WITHOUT_CODEC, isOwn || [meta], place);
+    const masked = this.#declared.meta(meta, offset);
+    const partOf = (isDeclared: boolean): Meta =>
+      Object.fromEntries(Object.entries(masked).filter(([name]) => inMeta.has(name) === isDeclared));
+    const [declared, others] = [partOf(true), partOf(false)];
+    const exact = this.#unsearched(declared, WITHOUT_CODEC, place);
+    const searched = this.#searched(others, WITHOUT_CODEC, isOwn || [meta], place);
+    return exact === declared && searched === others ? masked : { ...exact, ...searched };
+  }
+
+  /** A declaration cannot name the fields that the definition lacks, so these are searched. */
+  #withoutDeclared(event: AnyEvent, definition: EventDefinition, stored: StoredEventType, origin: Origin): Row {
+    const masked = this.#declared.event(event, definition, stored, origin);
+    const toPresent = (data: Row): Row => stored.toPresent(data, origin);
+    return withoutHiddenTexts(masked, this.everywhere, stored.fixed ?? WITHOUT_CODEC, toPresent);
+  }
+
+  /** @param context true if the data are about the erased row; otherwise, what may show that they are */
+  #searched<A>(data: A, fixed: FixedTexts, context: true | readonly unknown[], place: Place): A {
+    if (!this.all.occursIn(data, fixed)) return data;
+    const isAbout = context === true || this.everywhere.isIn(context, fixed) || this.#keys.isIn(context, fixed);
+    const certain = this.everywhere.replace(data, fixed);
+    const replaced = isAbout ? this.all.replace(data, fixed) : certain;
+    for (const [reason, texts] of isAbout ? this.#doubtful : [])
+      if (texts.isIn(certain, fixed)) this.#findings.addDoubt({ ...place, reason, isReplaced: true });
+    this.#listKept(replaced, fixed, place);
+    return replaced;
+  }
+
+  /** In data that declare their personal fields, only texts that the caller has chosen are replaced. */
+  #unsearched<A>(data: A, fixed: FixedTexts, place: Place): A {
+    const replaced = this.#chosen.replace(data, fixed);
+    if (this.everywhere.isIn(replaced, fixed))
+      this.#findings.addDoubt({ ...place, reason: 'undeclared', isReplaced: false });
+    return replaced;
+  }
+
+  /** Lists old texts that stay. */
+  #listKept(data: unknown, fixed: FixedTexts, place: Place): void {
+    const reasons = this.#doubtful.flatMap(([reason, texts]) => (texts.isIn(data, fixed) ? [reason] : []));
+    if (this.everywhere.occursIn(data, fixed) || (reasons.length === 0 && this.all.occursIn(data, fixed)))
+      reasons.push('spared');
+    for (const reason of reasons) this.#findings.addDoubt({ ...place, reason, isReplaced: false });
+  }
+}
+
+function foreignStepsError(event: string, offset: number): MemoirError {
+  const reason = `event ${event}: this release is older than its migration steps, and cannot try them`;
+  const message = `${reason}. Nothing was erased. Erase with the newer release`;
+  return new MemoirError('SchemaIncompatible', message, { event, offset, reasons: [reason], reason: 'ReleaseTooOld' });
+}

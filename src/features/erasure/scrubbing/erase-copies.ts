@@ -1,0 +1,52 @@
+import { freezePlain } from '../../../codecs/values/plain-data.js';
+import { DELIVERIES_TABLE } from '../../../codecs/evolution/event-rows.js';
+import type { DeliveryRow } from '../../effects/outbox-tables.js';
+import type { OpenTransaction } from '../../../txn/transaction.js';
+import type { Scrubber } from './scrubber.js';
+import { unknownFieldsOf } from '../../../codecs/values/unknown-fields.js';
+import type { ErasedValues } from '../texts/old-texts.js';
+
+/** Replaces the old texts in the copies of events, or in the rows of a projection that cannot be folded again. */
+export function eraseCopies(tx: OpenTransaction, name: string, scrubber: Scrubber): void {
+  const { engine, development } = tx;
+  const table = engine.tables.get(name)!;
+  for (const [slot, row] of Array.from(table.rows.entries())) {
+    const key = row && table.keyOf(row);
+    const copy = row && scrubber.row(name, key, row, scrubber.last);
+    if (copy === row) continue;
+    if (copy === undefined || table.findConflict(slot, copy) !== undefined) {
+      engine.remove(table, slot);
+      if (name === DELIVERIES_TABLE) moveDelivery(tx, scrubber.copy(name, row!) as DeliveryRow);
+      continue;
+    }
+    if (development) freezePlain(copy);
+    table.prepare(copy);
+    engine.put(table, key!, slot, copy);
+  }
+}
+
+/** Erases what a row whose fields were just replaced still has of fields that are not defined. */
+export function eraseUnknownValues(
+  { engine, development }: OpenTransaction,
+  erased: ErasedValues,
+  scrubber: Scrubber,
+): void {
+  const { table } = erased;
+  const key = table.toPrimaryKey(erased.key);
+  const row = table.rowByKey(key);
+  if (row === undefined || unknownFieldsOf(row) === undefined) return;
+  const copy = scrubber.row(table.name, erased.key, row, scrubber.last - 1)!;
+  if (copy === row) return;
+  if (development) freezePlain(copy);
+  table.prepare(copy);
+  engine.put(table, key, table.slotOf(key), copy);
+}
+
+/** Stores a delivery again, which had an old text in its key: what is due must not get lost. */
+function moveDelivery(tx: OpenTransaction, row: DeliveryRow): void {
+  const writer = tx.writer(DELIVERIES_TABLE);
+  let { key } = row;
+  // Two ids can be the same without the texts.
+  while (writer.has(key)) key += `:${row.offset}`;
+  writer.insert({ ...row, key });
+}

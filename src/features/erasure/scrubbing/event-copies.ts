@@ -1,0 +1,86 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { DELIVERIES_TABLE, EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
+import { SESSION_TABLES } from '../../../protocol/session-table-names.js';
+import type { DeliveryRow } from '../../effects/outbox-tables.js';
+import { STREAMS_TABLE, type EventRow } from '../../events/stream-state/stream-tables.js';
+import type { DataScrubber, Origin } from './data-scrubber.js';
+import { unknownValuesOf, withUnknownValues } from '../../../codecs/evolution/unknown-values.js';
+import { changeInline } from '../older-schemas/inline-values.js';
+import type { StoredNames } from '../older-schemas/stored-names.js';
+
+/** The tables with copies of events, names of streams, or outcomes of commands. They are erased like the log. */
+export const EVENT_COPIES: ReadonlySet<string> = new Set([
+  DELIVERIES_TABLE,
+  EVENTS_TABLE,
+  STREAMS_TABLE,
+  ...SESSION_TABLES,
+]);
+
+/** Returns the same row if it has no erased value. Its key changes if it has an old text. */
+export function scrubbedCopy(
+  table: string,
+  given: Row,
+  scrubber: DataScrubber,
+  origin: Origin,
+  names: StoredNames,
+): Row {
+  const hasEvent = table === EVENTS_TABLE || table === DELIVERIES_TABLE;
+  const row = hasEvent ? withScrubbedData(given as EventRow, scrubber, origin, names) : given;
+  const fields = SESSION_TABLES.has(table)
+    ? fieldsOfOutcome(row, scrubber)
+    : {
+        // Deliveries of a stream stay in order, under its new name.
+        stream: scrubber.everywhere.replace(row['stream']),
+        ...(hasEvent && fieldsOfEvent(row as EventRow, scrubber, origin)),
+        ...(table === DELIVERIES_TABLE && fieldsOfDelivery(row as DeliveryRow, scrubber)),
+      };
+  const changed = Object.entries(fields).filter(([name, value]) => value !== row[name]);
+  if (changed.length === 0) return row;
+  const entries = Object.entries({ ...row, ...Object.fromEntries(changed) });
+  return withUnknownValues(
+    Object.fromEntries(entries.filter(([, value]) => value !== undefined)),
+    unknownValuesOf(row),
+  );
+}
+
+function withScrubbedData(row: EventRow, scrubber: DataScrubber, origin: Origin, names: StoredNames): Row {
+  const { type, version, stream, position } = row;
+  const stored = names.event(type, version);
+  let isChanged = false;
+  const object = (data: Row): Row => {
+    const scrubbed = scrubber.event({ type, data, stream, position }, origin, stored).data;
+    isChanged = scrubbed !== data;
+    return scrubbed;
+  };
+  // A declared field is replaced as a whole.
+  const nested = (value: unknown, field: string): unknown =>
+    isChanged && scrubber.personalFields(stored).includes(field) ? undefined : scrubber.everywhere.replace(value);
+  return changeInline(row, { object, nested }, 'data');
+}
+
+function fieldsOfEvent({ meta, id }: EventRow, scrubber: DataScrubber, origin: Origin): Row {
+  return {
+    meta: scrubber.meta(meta, origin),
+    id: scrubber.everywhere.isIn(id) ? undefined : id,
+  };
+}
+
+function fieldsOfDelivery({ key, parked }: DeliveryRow, { everywhere }: DataScrubber): Row {
+  return {
+    // After the effect, the time and the place comes the id of the batch.
+    key: key.replace(/(?<=^(?:[^:]*:){3}).*/s, (id) => everywhere.replace(id)),
+    parked: everywhere.replace(parked),
+  };
+}
+
+/** A result is often a copy of a row, so all of it goes if it has an old text. The outcome itself stays known. */
+function fieldsOfOutcome({ user, id, value, refusal }: Row, scrubber: DataScrubber): Row {
+  const hasOldText = (data: unknown): boolean => scrubber.everywhere.isIn(data) || scrubber.hasDoubtfulText(data);
+  const { code, ...details } = (refusal ?? {}) as Row;
+  return {
+    user: scrubber.everywhere.replace(user),
+    id: scrubber.everywhere.replace(id),
+    value: value !== 'erased' && hasOldText(value) ? 'erased' : value,
+    refusal: hasOldText(Object.values(details)) ? { code } : refusal,
+  };
+}

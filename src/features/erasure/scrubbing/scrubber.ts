@@ -1,0 +1,272 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
+import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../../../log/batch.js';
+import { SESSION_TABLES } from '../../../protocol/session-table-names.js';
+import type { ProjectionDefinition } from '../../derived-tables/definition/projection.js';
+import { erasesOf } from '../../../txn/metadata/erases.js';
+import { byteSearch, EVERYTHING, rowSearch, type ByteSearch } from '../texts/byte-search.js';
+import type { ReplacementCheck } from '../texts/check-replacements.js';
+import { DataScrubber, type Origin } from './data-scrubber.js';
+import { allRules } from '../targets/declared-fields.js';
+import type { ErasureParts } from '../erasure-parts.js';
+import { keyId, type CommittedPlan, type ErasurePlan, type RowPatch } from '../targets/erasure-plan.js';
+import { EVENT_COPIES, scrubbedCopy } from './event-copies.js';
+import { Findings } from '../findings.js';
+import { fixedTextsOf } from '../texts/fixed-texts.js';
+import { patchedRow, RowPatches, withFields } from '../targets/row-patches.js';
+import { changeInline, isInlineName } from '../older-schemas/inline-values.js';
+import { SAME_NAMES, type StoredNames, type StoredTable } from '../older-schemas/stored-names.js';
+import type { UndefinedTables } from './undefined-tables.js';
+
+/** Changes batches and rows as if the erased values had never been there. */
+export class Scrubber {
+  /** The batch that erases. Later ones are left as they are. */
+  last = Infinity;
+  readonly findings = new Findings();
+  readonly patches = new RowPatches();
+  /** The tables of projections whose rows are searched for the texts, in the states before an offset. */
+  readonly searched: Map<string, number>;
+  /** Set for the erasure of a store's own data; replicas and followers see only defined tables. */
+  undefinedTables: UndefinedTables | undefined;
+  readonly #plan: ErasurePlan;
+  readonly #tables: ErasureParts['engine']['tables'];
+  /** The tables of projections. */
+  readonly #folded: ReadonlySet<string>;
+  readonly #data: DataScrubber;
+  /** The batches that are about the erased row, where copies of their events or `meta` must know that. */
+  readonly #ownBatches: Set<number>;
+  readonly #hasRules: boolean;
+  #search: { readonly patches: number; readonly mayChange: ByteSearch } | undefined;
+
+  constructor(plan: ErasurePlan, { settings, engine }: Pick<ErasureParts, 'settings' | 'engine'>) {
+    const { findings, patches } = this;
+    this.#plan = plan;
+    this.#tables = engine.tables;
+    this.#folded = new Set(settings.projections.flatMap(({ tables }) => [...tables.keys()]));
+    for (const patch of plan.patches) patches.add(patch);
+    for (const [input, offset] of plan.touched ?? []) findings.touch(input, offset);
+    const { searched = Array.from(this.#folded, (table) => [table] as const) } = plan;
+    this.searched = new Map(searched.map(([table, before = Infinity]) => [table, before]));
+    this.#data = new DataScrubber(plan, { settings, patches, findings });
+    this.#ownBatches = new Set(plan.ownBatches);
+    this.#hasRules = allRules(settings).some(({ table }) => patches.hasTable(table));
+  }
+
+  static of({ plan, offset }: CommittedPlan, parts: Pick<ErasureParts, 'settings' | 'engine'>): Scrubber {
+    const scrubber = new Scrubber(plan, parts);
+    scrubber.last = offset;
+    return scrubber;
+  }
+
+  /** The plan, with all that was found out since: another store needs nothing else to erase the same. */
+  get committed(): CommittedPlan {
+    const plan: ErasurePlan = {
+      ...this.#plan,
+      patches: [this.#plan.patches[0], ...this.patches.all.slice(1)],
+      searched: Array.from(this.searched, ([table, before]) => (before === Infinity ? [table] : [table, before])),
+      touched: [...this.findings.touched],
+      ownBatches: [...this.#ownBatches],
+    };
+    return { plan, offset: this.last };
+  }
+
+  /** False for encoded batches that certainly stay as they are. */
+  readonly mayChange: ByteSearch = (bytes) => {
+    const patches = this.patches.all.length;
+    if (this.#search?.patches !== patches) this.#search = { patches, mayChange: this.#createSearch() };
+    return this.#search.mayChange(bytes);
+  };
+
+  /** True if the input of a projection changes, as far as the scrubber has seen. */
+  affects(projection: ProjectionDefinition): boolean {
+    const isPatched = [...projection.sources.keys()].some((table) => this.patches.hasTable(table));
+    return isPatched || this.findings.firstTouched(projection) < Infinity;
+  }
+
+  /** Checks replaced data from now on, or no longer. */
+  checkWith(check: ReplacementCheck | undefined): void {
+    this.#data.check = check;
+  }
+
+  /** True if data, such as the name of an event stream, have a text that is replaced everywhere. */
+  hasText(data: unknown): boolean {
+    return this.#data.everywhere.isIn(data);
+  }
+
+  /** Replaces the texts that are searched for everywhere. */
+  text(text: string): string {
+    return this.#data.everywhere.replace(text);
+  }
+
+  /** Erases values from the `meta` of a transaction that has no batch yet. */
+  meta(meta: Meta): Meta {
+    return this.#data.meta(meta, { offset: this.last, isOwn: false });
+  }
+
+  /** Returns the same batch if it has no erased value. */
+  batch(batch: AnyBatch, names = SAME_NAMES): AnyBatch {
+    const { offset } = batch;
+    if (offset > this.last) return batch;
+    const origin = this.#originOf(batch, names);
+    const changes = mapChanged(batch.changes, (change) => this.#change(change, offset, names));
+    const events = mapChanged(batch.events, (event) => this.#event(event, origin, names));
+    const meta = this.#meta(batch, origin);
+    const isIdGone = batch.hasGeneratedId !== true && this.#data.isGone(batch.id, { offset, place: 'id' });
+    const hasOtherLabels = meta !== batch.meta || isIdGone;
+    if (hasOtherLabels) this.findings.touchLabels(batch);
+    if (hasOtherLabels || events !== batch.events) this.findings.changed.add(offset);
+    else if (changes === batch.changes) return batch;
+    return createBatch({ ...batch, id: isIdGone ? undefined : batch.id, changes, events, meta });
+  }
+
+  /**
+   * Returns the same row if it has no erased value, and undefined if it goes.
+   *
+   * @param offset that of a state with this version of the row
+   */
+  row(stored: string, key: unknown, row: Row, offset: number, names = SAME_NAMES): Row | undefined {
+    const table = names.table(stored);
+    if (table === undefined) {
+      if (names.isDroppedAs(stored, this.#plan.patches[0].table) && this.#isErasedKey(key)) return undefined;
+      return this.undefinedTables === undefined ? row : this.undefinedTables.row(stored, key, row, names);
+    }
+    let scrubbed: Row | undefined = row;
+    for (const patch of offset < this.last ? this.patches.at(table.name, key, offset) : [])
+      scrubbed = scrubbed && patch.fields && this.#patched(scrubbed, patch, table);
+    scrubbed &&= this.#withoutTexts({ table, key, row: scrubbed }, offset, names);
+    if (scrubbed !== undefined && scrubbed !== row && table.hasDropped !== true)
+      this.#data.check?.row(table.name, row, scrubbed);
+    return scrubbed;
+  }
+
+  /** A row of one of the `EVENT_COPIES`, whose key may change. */
+  copy(table: string, row: Row, names = SAME_NAMES): Row {
+    const { offset, at, meta } = row as Pick<AnyBatch, 'offset' | 'at' | 'meta'>;
+    return scrubbedCopy(table, row, this.#data, { offset, at, meta, isOwn: this.#ownBatches.has(offset) }, names);
+  }
+
+  /** In the erased row, old texts also go from the fields that are not defined: no caller could name those. */
+  #patched(row: Row, patch: RowPatch, table: StoredTable): Row {
+    const { name, namesOf, droppedAs, withoutDropped, removed, fixed } = table;
+    const { all } = this.#data;
+    const isErasedRow = patch === this.patches.all[0];
+    const erased = patch.where === undefined ? patch.fields!.map(([field]) => field) : [];
+    const replaced = [...erased.flatMap(namesOf), ...erased.flatMap(droppedAs)];
+    const object = (inlined: Row): Row => {
+      const patched = patchedRow(
+        withoutDropped(inlined, erased),
+        patch,
+        this.#tables.get(name)?.definition.shape,
+        namesOf,
+      );
+      const isUndefined = (field: string): boolean => isInlineName(field) || removed.includes(field);
+      const others = isErasedRow
+        ? Object.keys(patched).filter((one) => isUndefined(one) && !replaced.includes(one))
+        : [];
+      return withFields(
+        patched,
+        others.map((one) => [one, all.replace(patched[one], fixed)]),
+        undefined,
+      );
+    };
+    const nested = (value: unknown, field: string): unknown => {
+      if (replaced.includes(field)) return undefined;
+      return isErasedRow ? all.replace(value) : value;
+    };
+    return changeInline(row, { object, nested });
+  }
+
+  #withoutTexts(
+    { table, key, row }: { table: StoredTable; key: unknown; row: Row },
+    offset: number,
+    names: StoredNames,
+  ) {
+    const { everywhere } = this.#data;
+    const { name } = table;
+    const state = this.#tables.get(name);
+    if (EVENT_COPIES.has(name)) {
+      const copy = this.copy(name, row, names);
+      return copy === row || equalPlain(state?.keyOf(copy), state?.keyOf(row)) ? copy : undefined;
+    }
+    const fixed = state && fixedTextsOf(state.definition.shape);
+    if (!everywhere.isIn(withUnknownFields(row), fixed)) return row;
+    if (offset < (this.searched.get(name) ?? 0) || (this.#folded.has(name) && table.isOutdated)) {
+      if (everywhere.isIn(key, fixed)) return undefined;
+      const replace = <A>(value: A): A => everywhere.replace(value, fixed);
+      return changeInline(row, { object: replace, nested: replace });
+    }
+    // An older version of the folds may have copied the text from a table that they no longer read.
+    if (this.#folded.has(name)) this.findings.touchTable(name, offset);
+    else this.findings.addRemaining(name, key);
+    return row;
+  }
+
+  #isErasedKey(key: unknown): boolean {
+    const [erased] = this.#plan.patches;
+    return keyId(erased.table, key) === keyId(erased.table, erased.key);
+  }
+
+  #originOf({ offset, at, changes, meta }: AnyBatch, names: StoredNames): Origin {
+    const [{ table }] = this.#plan.patches;
+    const inTable = changes.filter((change) => names.table(change.table)?.name === table);
+    // A batch that changed others, too, may have their texts.
+    const isOwn = inTable.length === 1 && this.#isErasedKey(inTable[0]!.key);
+    if (isOwn && (this.#data.hasDoubtfulText(meta) || changes.some((change) => this.#isDoubtfulCopy(change))))
+      this.#ownBatches.add(offset);
+    return { offset, at, meta, isOwn: isOwn || this.#ownBatches.has(offset) };
+  }
+
+  #isDoubtfulCopy({ table, after }: AnyChange): boolean {
+    return EVENT_COPIES.has(table) && !SESSION_TABLES.has(table) && this.#data.hasDoubtfulText(after);
+  }
+
+  #change(change: AnyChange, offset: number, names: StoredNames): AnyChange | undefined {
+    const { table, key } = change;
+    const before = change.before && this.row(table, key, change.before, offset - 1, names);
+    const after = change.after && this.row(table, key, change.after, offset, names);
+    if (before === change.before && after === change.after) return change;
+    // A dropped table counts as the erased one, whose name it had.
+    const present = names.table(table)?.name ?? this.#plan.patches[0].table;
+    this.findings.touchTable(present, offset);
+    if (!this.#folded.has(present) || this.searched.get(present) === Infinity) this.findings.changed.add(offset);
+    if (before === undefined && after === undefined) return undefined;
+    return { table, key, kind: kindOf(before, after), before, after };
+  }
+
+  #event(event: AnyEvent, origin: Origin, names: StoredNames): AnyEvent {
+    const scrubbed = this.#data.event(event, origin, names.event(event.type));
+    // Folds get converted events, so they do not depend on what only the stored ones have.
+    if (scrubbed !== event && names === SAME_NAMES) this.findings.touchEvent(event.type, origin.offset);
+    return scrubbed;
+  }
+
+  #meta(batch: AnyBatch, origin: Origin): Meta {
+    const erases = erasesOf(batch);
+    if (erases === undefined) return this.#data.meta(batch.meta, origin);
+    const { erases: _, ...given } = batch.meta;
+    const meta = this.#data.meta(given, origin);
+    const { old, key, ...rest } = erases;
+    // An erasure of fields names its row, until that goes, too.
+    const isNamed = key !== undefined && !this.patches.isGone(erases.table, key, batch.offset - 1);
+    const named = isNamed && batch.offset < this.last ? this.#data.everywhere.replace(key) : key;
+    if (meta === given && old === undefined && (isNamed ? named === key : key === undefined)) return batch.meta;
+    return { ...meta, erases: isNamed ? { ...rest, key: named } : rest };
+  }
+
+  #createSearch(): ByteSearch {
+    // A declaration may find the key in a number, or compute it.
+    if (this.#hasRules) return EVERYTHING;
+    const patches = this.patches.all.filter(({ table }) => this.#tables.has(table));
+    const rows = rowSearch(patches.map(({ table, key }) => ({ table: this.#tables.get(table)!, key })));
+    const texts = byteSearch(this.#plan.texts.map(({ old }) => old));
+    return (bytes) => rows(bytes) || texts(bytes);
+  }
+}
+
+/** Returns the same list if no item changes. Leaves out those for which `change` returns undefined. */
+function mapChanged<A>(items: readonly A[], change: (item: A) => A | undefined): readonly A[] {
+  const changed = items.map(change);
+  if (changed.every((item, i) => item === items[i])) return items;
+  return changed.filter((item) => item !== undefined);
+}

@@ -1,0 +1,92 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { unknownValuesOf, withUnknownValues } from '../../../codecs/evolution/unknown-values.js';
+import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
+import { MemoirError } from '../../../platform/errors.js';
+import { projectionsIn, RESERVED_PREFIX } from '../../../txn/metadata/reserved-sequences.js';
+import type { ErasureParts } from '../erasure-parts.js';
+import { EVENT_COPIES } from './event-copies.js';
+import type { Findings } from '../findings.js';
+import type { StoredNames } from '../older-schemas/stored-names.js';
+
+/** The part of `Scrubber` that is needed here. */
+interface RowScrubber {
+  readonly findings: Findings;
+  copy(table: string, row: Row, names?: StoredNames): Row;
+  hasText(data: unknown): boolean;
+}
+
+/**
+ * Erases values from stored tables that this release does not define. It can change their past, but not their present
+ * rows. The log does not say which of them belong to a projection, so any may, if the release lacks a projection.
+ */
+export class UndefinedTables {
+  /** A projection that the log has had, and that this release lacks. */
+  readonly projection: string | undefined;
+  /** Those whose rows were only searched for the old texts. */
+  readonly searched = new Set<string>();
+  readonly #metadata: ErasureParts['metadata'];
+  readonly #scrubber: RowScrubber;
+
+  constructor({ metadata, projector }: ErasureParts, scrubber: RowScrubber) {
+    this.#metadata = metadata;
+    this.#scrubber = scrubber;
+    this.projection = projectionsIn([...metadata.sequences.keys()]).find((name) => projector?.has(name) !== true);
+  }
+
+  /** A store has the present rows even if it has no stored log. @throws `SchemaIncompatible` */
+  checkPresent(): void {
+    const { unknown } = this.#metadata.capture();
+    for (const table of unknown.names) {
+      const rows = unknown.rowsOf(table)!;
+      if (EVENT_COPIES.has(table)) {
+        if (rows.some((row) => this.#copy(table, row) !== row)) throw copyError(table);
+      } else if (rows.length > 0) this.#keep(table);
+    }
+  }
+
+  /** As `Scrubber.row`. @throws `SchemaIncompatible` */
+  row(table: string, key: unknown, row: Row, names: StoredNames): Row | undefined {
+    const scrubber = this.#scrubber;
+    const copy = EVENT_COPIES.has(table) ? this.#copy(table, row, names) : row;
+    const hasText = scrubber.hasText(withUnknownFields(row));
+    if (names.isDropped(table)) {
+      if (copy !== row || hasText || this.projection !== undefined) return undefined;
+      this.#keep(table);
+      return row;
+    }
+    if (copy !== row) {
+      if (this.#metadata.capture().unknown.has(table, key)) throw copyError(table);
+      return scrubber.hasText(key) ? undefined : copy;
+    }
+    this.#keep(table);
+    if (hasText && !EVENT_COPIES.has(table)) scrubber.findings.addRemaining(table, key);
+    return row;
+  }
+
+  /** Rows that several releases have written are kept as their key, and have all other fields as unknown values. */
+  #copy(table: string, row: Row, names?: StoredNames): Row {
+    if (!unknownValuesOf(row).some(({ path }) => path.length === 0)) return this.#scrubber.copy(table, row, names);
+    const whole = withUnknownFields(row);
+    const copy = this.#scrubber.copy(table, whole, names);
+    if (copy === whole) return row;
+    const entries = Object.entries(copy);
+    const values = entries.flatMap(([id, value]) => (Object.hasOwn(row, id) ? [] : [{ path: [], id, value }]));
+    return withUnknownValues(Object.fromEntries(entries.filter(([id]) => Object.hasOwn(row, id))), values);
+  }
+
+  #keep(table: string): void {
+    if (table.startsWith(RESERVED_PREFIX)) return;
+    if (this.projection !== undefined) throw refusal(table, `may belong to the projection ${this.projection}`);
+    this.searched.add(table);
+  }
+}
+
+function copyError(table: string): MemoirError {
+  return refusal(table, 'has erased values for effects, streams as state or commands');
+}
+
+function refusal(table: string, why: string): MemoirError {
+  const reason = `${table}: is not defined here, and ${why}`;
+  const message = `${reason}. Nothing was erased. Erase with a release that has it, or drop the table with \`drop\``;
+  return new MemoirError('SchemaIncompatible', message, { table, reasons: [reason] });
+}

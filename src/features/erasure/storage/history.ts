@@ -1,0 +1,140 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import type { AnyBatch } from '../../../log/batch.js';
+import { platform } from '../../../platform/platform.js';
+import { isThenable } from '../../../platform/promises.js';
+import { SLICE_MS, TimeSlice } from '../../../platform/time-slices.js';
+import { EVERYTHING, type ByteSearch } from '../texts/byte-search.js';
+import type { ErasureParts } from '../erasure-parts.js';
+import { keyId } from '../targets/erasure-plan.js';
+import type { WrittenRow } from '../older-schemas/written-rows.js';
+
+/** Where the batches of a store are read from. */
+export interface BatchSource {
+  /** The oldest batch. */
+  readonly floor: () => number;
+  /** The batches between two offsets, inclusive. May leave out those for whose bytes `isWanted` returns false. */
+  batches(from: number, to: number, isWanted: ByteSearch): AsyncIterable<AnyBatch> | Iterable<AnyBatch>;
+  /** Of each of these batches, the rows of a table as they were written, if that was under other definitions. */
+  writtenRows?(
+    table: string,
+    range: Record<'floor' | 'head', number>,
+    isWanted: ByteSearch,
+  ): AsyncIterable<readonly WrittenRow[]>;
+}
+
+/** The batches that a store has in memory. */
+export function batchesInMemory({ log }: ErasureParts): BatchSource {
+  return {
+    floor: () => log.floor,
+    *batches(from, to, isWanted) {
+      for (const batch of log.search(isWanted)) {
+        if (batch.offset > to) return;
+        if (batch.offset >= from) yield batch;
+      }
+    },
+  };
+}
+
+/** Visits items one after the other, and lets other work run in between. */
+export async function forEachInSlices<A>(
+  items: AsyncIterable<A> | Iterable<A>,
+  visit: (item: A) => unknown = () => undefined,
+): Promise<void> {
+  const slice = new TimeSlice(SLICE_MS, platform);
+  for await (const item of items) {
+    const visited = visit(item);
+    if (isThenable(visited)) await visited;
+    if (slice.isOver()) await slice.pause();
+  }
+}
+
+/** By table and `keyId`. */
+export type RowsByTable = ReadonlyMap<string, ReadonlyMap<string, Row | undefined>>;
+
+/** The state of a store at one moment, and all batches before it. They are kept, with later ones, until `close`. */
+export class History {
+  readonly floor: number;
+  readonly head: number;
+  readonly tables: readonly string[];
+  /** False if all data are known to have been written under the present definitions. */
+  readonly hasOtherDefinitions: boolean;
+  readonly #parts: ErasureParts;
+  readonly #source: BatchSource;
+  readonly #view: ReturnType<ErasureParts['views']['open']>;
+  readonly #release: () => void;
+
+  constructor(parts: ErasureParts, source: BatchSource) {
+    const { log, views, retention } = parts;
+    this.floor = source.floor();
+    this.head = log.head;
+    this.tables = [...parts.engine.tables.keys()];
+    this.hasOtherDefinitions = (parts.settings.releases?.of().history.releases.length ?? 0) > 1;
+    this.#parts = parts;
+    this.#source = source;
+    this.#view = views.open('erase()');
+    const needed = this.floor < log.floor ? this.head + 1 : this.floor;
+    const release = retention.pinBatches('erase()', () => needed);
+    // Later batches stay in memory, even if the files have them: they are read while the files are replaced.
+    const later = retention.pinTransaction(this.head, 'erase()');
+    this.#release = () => {
+      release();
+      later.release();
+    };
+  }
+
+  /** @throws (rejects) `StoreClosed` */
+  async forEachBatch(visit: (batch: AnyBatch) => void, isWanted = EVERYTHING): Promise<void> {
+    if (this.floor > this.head) return;
+    await forEachInSlices(this.#source.batches(this.floor, this.head, isWanted), (batch) => {
+      this.#parts.streams.checkOpen();
+      visit(batch);
+    });
+  }
+
+  /** Visits the versions of the rows of a table that were written under other definitions. */
+  async forEachWrittenRow(table: string, visit: (row: WrittenRow) => void, isWanted: ByteSearch): Promise<void> {
+    if (this.floor > this.head) return;
+    await forEachInSlices(this.#source.writtenRows?.(table, this, isWanted) ?? [], (rows) => {
+      for (const row of rows) visit(row);
+    });
+  }
+
+  /** A row at the head. */
+  row(table: string, key: unknown): Row | undefined {
+    return this.#view.reader(table).get(key);
+  }
+
+  /** The rows of a table at the head. */
+  rows(table: string): Iterable<Row> {
+    return this.#view.reader(table).scan();
+  }
+
+  /** The rows of tables before the oldest batch. Takes as much memory as that state, at any length of log. */
+  async oldestRows(tables: readonly string[]): Promise<RowsByTable> {
+    // Undefined marks a row that was inserted later and still exists.
+    const oldest = new Map(tables.map((table) => [table, new Map<string, Row | undefined>()]));
+    if (this.floor === 1) return oldest;
+    await this.forEachBatch(({ changes }) => {
+      for (const { table, key, before, after } of changes) {
+        const rows = oldest.get(table);
+        if (rows === undefined) continue;
+        const id = keyId(table, key);
+        if (!rows.has(id)) rows.set(id, before);
+        else if (after === undefined && rows.get(id) === undefined) rows.delete(id);
+      }
+    });
+    for (const [name, rows] of oldest) {
+      const table = this.#parts.engine.tables.get(name)!;
+      await forEachInSlices(this.rows(name), (row) => {
+        const id = keyId(name, table.keyOf(row));
+        if (!rows.has(id)) rows.set(id, row);
+      });
+    }
+    return oldest;
+  }
+
+  close(): void {
+    this.#view.close();
+    this.#release();
+  }
+}

@@ -1,0 +1,166 @@
+import { toMemoirError, ValueError } from '../../../codecs/bytes/value-error.js';
+import type { CurrentSchema } from '../../../codecs/evolution/current-schema.js';
+import { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
+import { json } from '../../../codecs/json/json-codec.js';
+import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
+import type { StoreSchema } from '../../../codecs/schema/store-schema.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import type { AnyBatch } from '../../../log/batch.js';
+import type { Entry, LogChange, WrittenSchema } from '../../../log/byte-log.js';
+import { batchFormat, type BatchFormat } from '../../../log/format/batch-schema.js';
+import { codecOf, schemaInNotes } from '../../../log/format/schema-notes.js';
+import { readSnapshotHeader, type SnapshotFile } from '../../../log/format/snapshot-decoder.js';
+import { SnapshotLayout } from '../../../log/format/snapshot-layout.js';
+import { verifySnapshotBytes } from '../../../log/format/snapshot-verifier.js';
+import { MemoirError } from '../../../platform/errors.js';
+import { platform } from '../../../platform/platform.js';
+import { inSlices, SLICE_MS } from '../../../platform/time-slices.js';
+import { SNAPSHOTS_KEPT } from '../../snapshots/newest-snapshot.js';
+import { encodeSnapshot } from '../../snapshots/snapshot-encoder.js';
+import { UnknownTables } from '../../encoding/unknown-tables.js';
+import { entrySearch } from '../texts/byte-search.js';
+import { MigrationCheck } from '../older-schemas/migration-check.js';
+import type { Scrubber } from '../scrubbing/scrubber.js';
+import { SnapshotContent } from './snapshot-content.js';
+import { storedNames, type StoredNames } from '../older-schemas/stored-names.js';
+
+/** What is erased from a stored log. */
+export interface StoredErasure {
+  readonly scrubber: Scrubber;
+  /** That of the erased row. */
+  readonly table: string;
+  /** Called before the scrubber gets a batch. */
+  readonly reach: (offset: number) => void;
+}
+
+interface StoredFormat {
+  readonly format: BatchFormat;
+  readonly names: StoredNames;
+  readonly migrations: MigrationCheck | undefined;
+}
+
+/** Erases values from the encoded batches and snapshots of a log. They keep the schema that they were written with. */
+export class StoredLogChange implements LogChange {
+  readonly #scrubber: Scrubber;
+  readonly #table: string;
+  readonly #reach: StoredErasure['reach'];
+  readonly #codecs: readonly ByteCodec[];
+  readonly #today: CurrentSchema;
+  readonly #formats = new Map<string, StoredFormat>();
+  readonly #mayHave: ReturnType<typeof entrySearch>;
+  /** The offsets of the snapshots that stay. */
+  readonly #snapshots = new Set<number>();
+
+  constructor({ scrubber, table, reach }: StoredErasure, codec: ByteCodec, today: CurrentSchema) {
+    this.#reach = reach;
+    this.#scrubber = scrubber;
+    this.#table = table;
+    this.#codecs = [codec, json];
+    this.#today = today;
+    this.#mayHave = entrySearch(today);
+  }
+
+  readonly entry = (entry: Entry): Uint8Array | undefined => {
+    const { offset, body, schema } = entry;
+    this.#reach(offset);
+    // What a projection has derived need not have a key or a text.
+    const lacksProjection = this.#scrubber.undefinedTables?.projection !== undefined;
+    if (!lacksProjection && !this.#mayHave(entry, this.#scrubber.mayChange)) return undefined;
+    try {
+      const { format, names, migrations } = this.#formatOf(schema);
+      const batch = format.decoder.decode(body);
+      const scrubbed = this.#scrubber.batch(batch, names);
+      const changed = scrubbed === batch ? undefined : encodeAsWritten(format, scrubbed);
+      migrations?.batch(body, changed ?? body, offset);
+      return changed;
+    } catch (error) {
+      throw toMemoirError(error, `batch ${offset}`);
+    }
+  };
+
+  readonly snapshot = async (bytes: Uint8Array): Promise<Uint8Array | undefined> => {
+    let offset = Infinity;
+    try {
+      const file = readSnapshotHeader(bytes, this.#codecs);
+      ({ offset } = file);
+      const content = new SnapshotContent();
+      for await (const _ of inSlices(verifySnapshotBytes(file, content), SLICE_MS, platform));
+      const { names, migrations } = this.#meaningOf(file.codec, file.schema);
+      const isChanged = content.scrub(this.#scrubber, file.offset, names);
+      const changed = isChanged ? await this.#encodeSnapshot(file, content) : bytes;
+      await migrations?.snapshot(file, readSnapshotHeader(changed, this.#codecs));
+      this.#snapshots.add(offset);
+      return changed;
+    } catch (cause) {
+      if (cause instanceof ValueError && cause.code === 'Damaged') return undefined;
+      const error = toMemoirError(cause, 'a snapshot of the log');
+      if (error instanceof MemoirError && error.code === 'SchemaIncompatible' && this.#isCheckpoint(offset))
+        return undefined;
+      throw error;
+    }
+  };
+
+  /** True if recovery has newer snapshots. This one can then go: its state is rebuilt from them and the batches. */
+  #isCheckpoint(offset: number): boolean {
+    return [...this.#snapshots].filter((newer) => newer > offset).length >= SNAPSHOTS_KEPT;
+  }
+
+  /** Encodes the content of a snapshot with the schema that it was written with. @throws `SchemaIncompatible` */
+  async #encodeSnapshot(file: SnapshotFile, content: SnapshotContent): Promise<Uint8Array> {
+    const { lineage, offset } = file;
+    const view = { lineage, offset, reader: (name: string) => ({ scan: () => content.rowsOf(name) }) };
+    const { ids, newest } = content;
+    const state = { ...content.metadata!, ids, newest, unknown: new UnknownTables(), view };
+    const chunks: Uint8Array<ArrayBuffer>[] = [];
+    const written = new SnapshotContent();
+    try {
+      const encoded = encodeSnapshot(new SnapshotLayout(file.codec, file.schema), state);
+      for await (const chunk of inSlices(encoded, SLICE_MS, platform)) chunks.push(chunk as Uint8Array<ArrayBuffer>);
+      const bytes = new Uint8Array(await new Blob(chunks).arrayBuffer());
+      const verified = verifySnapshotBytes(readSnapshotHeader(bytes, this.#codecs), written);
+      for await (const _ of inSlices(verified, SLICE_MS, platform));
+      if (equalPlain(written.newest, newest)) return bytes;
+    } catch {
+      // The codec has refused a value, or the rows do not have the hash of those that were given.
+    }
+    throw misfitError(`the snapshot of offset ${offset}`);
+  }
+
+  #formatOf({ fingerprint, notes }: WrittenSchema): StoredFormat {
+    let found = this.#formats.get(fingerprint);
+    if (found !== undefined) return found;
+    const codec = codecOf(notes, this.#codecs[0]!);
+    const written = schemaInNotes(notes);
+    found = { format: batchFormat(codec, written), ...this.#meaningOf(codec, written) };
+    this.#formats.set(fingerprint, found);
+    return found;
+  }
+
+  #meaningOf(codec: ByteCodec, written: StoreSchema): Omit<StoredFormat, 'format'> {
+    const mapping = SchemaMapping.of(written, this.#today);
+    return { names: storedNames(mapping), migrations: MigrationCheck.of(codec, mapping, this.#scrubber, this.#table) };
+  }
+}
+
+/**
+ * Encodes a changed batch with the schema that it was written with. An older definition may not allow a new value, for
+ * example if a field was made optional since. Codecs do not check that: they would write another value, or what nobody
+ * can read. @throws `SchemaIncompatible`
+ */
+function encodeAsWritten({ encoder, decoder }: BatchFormat, batch: AnyBatch): Uint8Array {
+  try {
+    const bytes = encoder.encode(batch);
+    const { changes, events } = decoder.decode(bytes);
+    if (equalPlain([changes, events], [batch.changes, batch.events])) return bytes;
+  } catch {
+    // The codec has refused a value.
+  }
+  throw misfitError(`batch ${batch.offset}`);
+}
+
+function misfitError(what: string): MemoirError {
+  const reason = `${what} was written under an older definition, which does not allow one of the new values`;
+  const advice =
+    'Give `fields` or `texts` that fit it, erase the whole row, or drop it first, with `compact` or `retain`';
+  return new MemoirError('SchemaIncompatible', `${reason}. ${advice}`, { reasons: [reason] });
+}

@@ -1,0 +1,130 @@
+import type { EventDefinition } from '../../events/event.js';
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import type { ErasureParts } from '../erasure-parts.js';
+import type { PersonalRule } from '../../events/personal-fields.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import { getOwn } from '../../../codecs/values/plain-data.js';
+import type { AnyEvent, Meta } from '../../../log/batch.js';
+import { invalidDefinition as invalid, MemoirError, show } from '../../../platform/errors.js';
+import type { EventOrigin } from '../../../codecs/evolution/migration-steps.js';
+import type { StoredEventType } from '../older-schemas/stored-names.js';
+import type { FieldValue, RowPatch } from './erasure-plan.js';
+import { ERASED_TEXT } from '../texts/old-texts.js';
+import { withFields, type RowPatches } from './row-patches.js';
+
+type Declarations = Pick<ErasureParts['settings'], 'events' | 'personalMeta'>;
+
+/** All declarations of personal fields in a store. */
+export function allRules({ events, personalMeta }: Declarations): readonly PersonalRule[] {
+  const ofEvents = [...events].flatMap(([type, { personal = [] }]) =>
+    personal.map((rule) => ({ ...rule, path: `events.${type}.${rule.path}` })),
+  );
+  return [...personalMeta, ...ofEvents];
+}
+
+/** A wrong name in a declaration would leave personal data where they are. @throws `DefinitionInvalid` */
+export function checkRules({ settings, engine }: ErasureParts): void {
+  for (const { path, table, keyFields, from } of allRules(settings)) {
+    const definition = engine.tables.get(table)?.definition;
+    if (definition === undefined) throw invalid(`${path}.table`, `the store has no table ${show(table)}`);
+    const { primaryKey, shape } = definition;
+    if (keyFields.length > 0 && keyFields.length !== primaryKey.length)
+      throw invalid(`${path}.key`, `must have a field for each part of the key of ${table} (${primaryKey.join(', ')})`);
+    for (const [name, field] of from)
+      if (shape.kind === 'record' && !shape.fields.some((one) => one.name === field))
+        throw invalid(`${path}.from.${name}`, `${table} has no field ${show(field)}`);
+  }
+}
+
+/** Replaces the fields of events and `meta` that are declared as personal, if they belong to an erased row. */
+export class DeclaredFields {
+  readonly #patches: RowPatches;
+  readonly #metaRules: readonly PersonalRule[];
+  /** The properties of `meta` that are declared. */
+  readonly inMeta: ReadonlySet<string>;
+
+  constructor(patches: RowPatches, metaRules: readonly PersonalRule[]) {
+    this.#patches = patches;
+    this.#metaRules = metaRules;
+    this.inMeta = new Set(metaRules.flatMap(({ keyFields, fields }) => [...keyFields, ...fields.keys()]));
+  }
+
+  meta(meta: Meta, offset: number): Meta {
+    return withFields(meta, this.#replacements(this.#metaRules, meta, undefined, offset), undefined);
+  }
+
+  /**
+   * The data of an event, in the form in which they are stored.
+   *
+   * @throws `SchemaIncompatible` if a migration step or an alias would bring a value back
+   */
+  event(
+    { type, data, stream }: AnyEvent,
+    definition: EventDefinition,
+    stored: StoredEventType,
+    origin: EventOrigin & { readonly offset: number },
+  ): Row {
+    const { shape, personal = [] } = definition;
+    if (!personal.some(({ table }) => this.#patches.hasTable(table))) return data;
+    const present = stored.toPresent(data, origin);
+    const fields = this.#replacements(personal, present, stream, origin.offset);
+    if (fields.length === 0) return data;
+    const namesOf = (field: string): readonly string[] => {
+      const names = stored.namesOf(field).filter((name) => Object.hasOwn(data, name));
+      if (names.length > 0 || !stored.isMigrated) return names;
+      // A step that renames a field keeps its value.
+      return Object.keys(data)
+        .filter((name) => equalPlain(data[name], getOwn(present, field)))
+        .slice(0, 1);
+    };
+    const erased = fields.map(([name]) => name);
+    const masked = withFields(stored.withoutDropped(data, erased), fields, shape, namesOf);
+    if (stored.isMigrated && !equalPlain(stored.toPresent(masked, origin), withFields(present, fields, shape)))
+      throw migrationError(type, origin.offset);
+    for (const field of erased.filter((name) => stored.copies?.includes(name))) {
+      const wanted = getOwn(withFields(present, fields, shape), field);
+      if (!equalPlain(getOwn(stored.toPresent(masked, origin), field), wanted))
+        throw copyError(type, field, origin.offset);
+    }
+    return masked;
+  }
+
+  #replacements(rules: readonly PersonalRule[], data: Row, stream: string | undefined, offset: number): FieldValue[] {
+    return rules.flatMap((rule) => {
+      if (!this.#patches.hasTable(rule.table)) return [];
+      const key = rule.keyOf(data, stream);
+      return this.#patchesOf(rule.table, key, offset).flatMap((patch) => replacementsFor(rule, patch, data));
+    });
+  }
+
+  /** The patches that erase a row, or fields of it. Those with a condition only remove references. */
+  #patchesOf(table: string, key: unknown, offset: number): readonly RowPatch[] {
+    if (key === undefined || key === null) return [];
+    try {
+      return this.#patches.at(table, key, offset).filter(({ where }) => where === undefined);
+    } catch (error) {
+      // `meta` can have any value where the key belongs.
+      if (error instanceof MemoirError && error.code === 'KeyInvalid') return [];
+      throw error;
+    }
+  }
+}
+
+function replacementsFor({ keyFields, fields, from }: PersonalRule, patch: RowPatch, data: Row): FieldValue[] {
+  const erased = patch.fields?.map(([name]) => name);
+  if (erased !== undefined) return [...fields].filter(([name]) => erased.includes(from.get(name) ?? name));
+  const keyTexts = keyFields.filter((name) => !fields.has(name) && typeof data[name] === 'string');
+  return [...fields, ...keyTexts.map((name): FieldValue => [name, ERASED_TEXT])];
+}
+
+function copyError(event: string, field: string, offset: number): MemoirError {
+  const reason = `event ${event}: in batch ${offset}, ${field} is a copy of the field that its alias names`;
+  const message = `${reason}. Nothing was erased. Declare that field, too, with the same replacement`;
+  return new MemoirError('SchemaIncompatible', message, { event, offset, reasons: [reason] });
+}
+
+function migrationError(event: string, offset: number): MemoirError {
+  const reason = `event ${event}: batch ${offset} is from before a migration step that computes a personal field`;
+  const message = `${reason}. Declare a replacement that the step can return, or erase without \`personal\``;
+  return new MemoirError('SchemaIncompatible', message, { event, offset, reasons: [reason] });
+}

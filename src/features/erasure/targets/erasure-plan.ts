@@ -1,0 +1,90 @@
+import { toBase64Url } from '../../../codecs/bytes/base64url.js';
+import { PRIMARY } from '../../../codecs/definitions/check-index.js';
+import { toKey } from '../../../codecs/keys/key.js';
+import { encodeKey } from '../../../codecs/keys/key-encoding.js';
+import { tupleOf } from '../../../log/batch.js';
+import type { Erasure } from '../../../log/erasures.js';
+
+/** A text that values had before they were erased. */
+export interface OldText {
+  readonly old: string;
+  readonly by: string;
+  /** False to replace it only in events and metadata that are about the erased row. */
+  readonly isEverywhere: boolean;
+  /** True if another row has or had it in the same field. */
+  readonly isShared?: boolean;
+  /** True if another row has or had it in other letter case, so that only this spelling is replaced. */
+  readonly isExact?: boolean;
+  /** True if the caller has asked for it: it is also replaced in data that declare their personal fields. */
+  readonly isChosen?: boolean;
+}
+
+/** A field with its new value, or without one if it is removed. */
+export type FieldValue = readonly [name: string, value?: unknown];
+
+/** How the history of a row changes. */
+export interface RowPatch {
+  readonly table: string;
+  readonly key: unknown;
+  /** Undefined if the whole row goes. */
+  readonly fields?: readonly FieldValue[];
+  /** Only versions of the row with these values change. */
+  readonly where?: readonly FieldValue[];
+  /** The first state in which the row changes. Default: 0. */
+  readonly from?: number;
+  /** The first later state in which it stays as it is. Default: that after the erasure. */
+  readonly to?: number;
+}
+
+/**
+ * What a batch erases, as plain data. Replicas get it as `meta.erases.old` of the batch; it is never written to a log.
+ * A source with an older version of memoir sends none of the optional members.
+ */
+export interface ErasurePlan {
+  /** The row that is erased, followed by others that change with it. */
+  readonly patches: readonly [RowPatch, ...RowPatch[]];
+  readonly texts: readonly OldText[];
+  /** Values of other rows that contain one of the texts. Where they occur, they stay whole. */
+  readonly spared?: readonly string[];
+  /** The parts of the key by which data about the row are recognised. */
+  readonly keys?: readonly string[];
+  /** The tables of projections whose rows are searched for the texts, in all states or in those before an offset. */
+  readonly searched?: readonly (readonly [table: string, before?: number])[];
+  /** See `Findings`. */
+  readonly touched?: readonly (readonly [input: string, offset: number])[];
+  /** See `Scrubber`. */
+  readonly ownBatches?: readonly number[];
+}
+
+/** A plan with the offset of its batch. */
+export interface CommittedPlan {
+  readonly plan: ErasurePlan;
+  readonly offset: number;
+}
+
+/** An erasure as a store tells it to the projections that follow it. */
+export interface StoreErasure extends Erasure {
+  /** There are several if a projection passes on those of its source. */
+  plans(): readonly CommittedPlan[];
+}
+
+/** Equal keys of a table have equal ids. */
+export function keyId(table: string, key: unknown): string {
+  // Most keys are strings. No other id begins like this.
+  if (typeof key === 'string') return `"${key}`;
+  if (Array.isArray(key) && key.length === 1 && typeof key[0] === 'string') return `"${key[0]}`;
+  return toBase64Url(encodeKey(toKey(tupleOf(key), { table, index: PRIMARY })));
+}
+
+/** The same for the rows of all tables. */
+export function rowId(table: string, key: unknown): string {
+  return `${table.length} ${table}${keyId(table, key)}`;
+}
+
+/** Tells work that is under way of an erasure whose values this process does not know. */
+export const FOREIGN_ERASURE: StoreErasure = {
+  batch: (batch) => batch,
+  meta: (meta) => meta,
+  text: () => 'erased',
+  plans: () => [],
+};

@@ -1,0 +1,118 @@
+import { copyPlain, isPlainObject } from '../../../codecs/values/plain-data.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import type { AnyChange, Meta } from '../../../log/batch.js';
+import { checkOptions, MemoirError, show } from '../../../platform/errors.js';
+import { PublicTransaction, type OpenTransaction } from '../../../txn/transaction.js';
+import { checkRules } from './declared-fields.js';
+import type { ErasureParts } from '../erasure-parts.js';
+import type { ErasurePlan, FieldValue, RowPatch } from './erasure-plan.js';
+import type { ErasedValues, OldTexts } from '../texts/old-texts.js';
+
+/** What the caller of `erase` wants, checked. */
+export interface ErasureRequest extends ErasedValues {
+  readonly meta: Meta;
+  readonly isDryRun: boolean;
+}
+
+/** @throws `OptionInvalid`, `KeyInvalid`, `MetaInvalid`, `DefinitionInvalid` */
+export function checkErasure(parts: ErasureParts, target: unknown, options: unknown): ErasureRequest {
+  checkOptions('the row to erase', target, ['table', 'key']);
+  checkOptions('erase', options, ['fields', 'texts', 'meta', 'dryRun']);
+  const { table: name, key } = target as { readonly table?: unknown; readonly key?: unknown };
+  const { fields, texts, meta, dryRun = false } = options as Readonly<Record<string, unknown>>;
+  const table = parts.engine.tables.get(name as string);
+  if (table === undefined) throw new MemoirError('OptionInvalid', `the store has no table ${show(name)}`);
+  if (parts.settings.derivedTables.has(table.name))
+    throw new MemoirError(
+      'OptionInvalid',
+      `the store writes ${table.name} itself: erase the row that its rows are made from, and pass texts that only ` +
+        'events have as `texts`',
+      { table: table.name },
+    );
+  table.toPrimaryKey(key);
+  if (fields !== undefined && (!isPlainObject(fields) || Object.keys(fields).length === 0))
+    throw new MemoirError('OptionInvalid', `fields must be an object with new values, got ${show(fields)}`);
+  const isText = (text: unknown): boolean => typeof text === 'string' && text !== '' && text.isWellFormed();
+  if (texts !== undefined && !(Array.isArray(texts) && texts.every(isText)))
+    throw new MemoirError(
+      'OptionInvalid',
+      `texts must be a list of well-formed, non-empty strings, got ${show(texts)}`,
+    );
+  if (typeof dryRun !== 'boolean')
+    throw new MemoirError('OptionInvalid', `dryRun must be true or false, got ${show(dryRun)}`);
+  checkRules(parts);
+  return {
+    table,
+    key: copyPlain(key, 'RowInvalid'),
+    fields: fields && { ...fields },
+    texts: texts && [...(texts as readonly string[])],
+    meta: parts.transactions.prepare(meta === undefined ? {} : { meta }).meta,
+    isDryRun: dryRun,
+  };
+}
+
+/** The statement of an erasure. A row that no longer exists can still have a history. */
+export function writeErasure(tx: OpenTransaction, { table, key, fields }: ErasureRequest): void {
+  if (fields === undefined) tx.writer(table.name).delete(key);
+  else tx.writer(table.name).update(key, fields);
+}
+
+/** What that statement would change now. @throws the errors of `transact` */
+export function statementChanges(parts: ErasureParts, request: ErasureRequest): readonly AnyChange[] {
+  const body = (tx: PublicTransaction): void => writeErasure(PublicTransaction.openOf(tx), request);
+  // Rows that have expired by now have nothing to do with the erased one.
+  const { changes, violations } = parts.expirer.pauseDuring(() => parts.transactions.dryRun(body, {})) as {
+    readonly changes: readonly AnyChange[];
+    readonly violations: readonly MemoirError[];
+  };
+  if (violations.length > 0) throw violations[0]!;
+  return changes;
+}
+
+/** What was found in the history. */
+export interface PlanInput {
+  readonly texts: OldTexts;
+  /** For the rows that refer to the erased one. */
+  readonly patches: readonly RowPatch[];
+  /** The tables of the projections that cannot be folded again. */
+  readonly searched: readonly string[];
+}
+
+/** Finds out what an erasure would change now, without changing anything. @throws the errors of `transact` */
+export function planErasure(parts: ErasureParts, request: ErasureRequest, input: PlanInput): ErasurePlan {
+  const { texts, patches, searched } = input;
+  const { table, key } = request;
+  const changes = statementChanges(parts, request);
+  const present = table.rowByKey(table.toPrimaryKey(key));
+  texts.addRow(present);
+  const copies = changes.flatMap((change) => (searched.includes(change.table) && patchOfCopy(change, texts)) || []);
+  const after = changes.find((change) => change.table === table.name)?.after ?? present;
+  return {
+    ...texts.plan(),
+    patches: [targetOf(request, after), ...patches, ...copies],
+    searched: searched.map((name) => [name]),
+  };
+}
+
+function targetOf({ table, key, fields }: ErasureRequest, after: Row | undefined): RowPatch {
+  if (fields === undefined) return { table: table.name, key };
+  return { table: table.name, key, fields: Object.keys(fields).map((name) => fieldOf(name, after!)) };
+}
+
+/**
+ * How the history of a row changes that a searched projection changes when it folds the erasure. If the row is deleted,
+ * its history goes. Otherwise, its fields that had an old text have their new values from the start.
+ */
+function patchOfCopy({ table, key, before, after }: AnyChange, texts: OldTexts): RowPatch | undefined {
+  if (before === undefined) return undefined;
+  if (after === undefined) return { table, key };
+  const names = Object.keys(before).filter(
+    (name) => !equalPlain(before[name], after[name]) && texts.isPartOf(before[name]),
+  );
+  return names.length === 0 ? undefined : { table, key, fields: names.map((name) => fieldOf(name, after)) };
+}
+
+function fieldOf(name: string, row: Row): FieldValue {
+  return row[name] === undefined ? [name] : [name, row[name]];
+}

@@ -1,0 +1,182 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import type { AnyBatch, AnyChange } from '../../../log/batch.js';
+import type { Engine } from '../../../projections/tables/engine.js';
+import { referencedKey, type References, type TableReference } from '../../references/references.js';
+import { EVERYTHING, rowSearch } from '../texts/byte-search.js';
+import { rowId, type RowPatch } from './erasure-plan.js';
+import type { History } from '../storage/history.js';
+import { covers } from './row-patches.js';
+
+/** A row that goes. Other rows may have had its key before and after it. */
+interface GoneRow {
+  readonly table: string;
+  readonly key: unknown;
+  /** The batch that deleted it; undefined for the erased row, with which all rows of that key go. */
+  readonly deletedAt: number | undefined;
+  /** The last earlier deletion and the first later insertion of the key. */
+  readonly range: { from?: number; to?: number };
+}
+
+/** A row that has referred to a key. */
+interface Referrer {
+  readonly reference: TableReference;
+  readonly key: unknown;
+  readonly row: Row;
+  /** The `rowId` that it refers to. */
+  readonly target: string;
+  /** A state in which it does. */
+  readonly offset: number;
+  readonly isDeleted: boolean;
+}
+
+type Changes = Pick<AnyBatch, 'offset' | 'changes'>;
+
+/**
+ * Finds the rows that refer or have referred to an erased row. With `cascade`, those that were deleted while they did
+ * go with their history. With `setNull`, the versions that do are changed. The others stay.
+ */
+export class Referrers {
+  readonly #engine: Engine;
+  readonly #references: References;
+  /** By `rowId`. */
+  readonly #gone = new Map<string, GoneRow[]>();
+  readonly #nulled = new Map<string, RowPatch>();
+  /** Rows of which a version may still refer to a row that goes, by `rowId`. */
+  readonly #kept = new Map<string, Referrer>();
+
+  constructor(engine: Engine, references: References) {
+    this.#references = references;
+    this.#engine = engine;
+  }
+
+  get patches(): readonly RowPatch[] {
+    const gone = [...this.#gone.values()].flat().filter(({ deletedAt }) => deletedAt !== undefined);
+    return [...gone.map(({ table, key, range }) => ({ table, key, ...range })), ...this.#nulled.values()];
+  }
+
+  /** The rows that keep a reference to one that goes. */
+  get kept(): readonly { readonly table: string; readonly key: unknown }[] {
+    const kept = [...this.#kept].filter(([id, { offset }]) => this.#goneAt(id, offset) === undefined);
+    return kept.map(([, { reference, key }]) => ({ table: reference.table, key }));
+  }
+
+  /** Reads the history once for each level of rows that were deleted apart. @param deletion what deleting it changes */
+  async find(history: History, erased: Pick<RowPatch, 'table' | 'key'>, deletion: readonly AnyChange[]): Promise<void> {
+    const { tables } = this.#engine;
+    const references = this.#references;
+    if (!references.hasTarget(erased.table)) return;
+    const isMigrated = references.all.some(({ table }) => tables.get(table)!.definition.isMigrated === true);
+    for (let level = this.#add({ ...erased, deletedAt: undefined, range: {} }); level.length > 0;) {
+      const ids = new Set(level.map(({ table, key }) => rowId(table, key)));
+      const found: (readonly [Referrer, readonly GoneRow[]])[] = [];
+      const visit = (batch: Changes): void => {
+        this.#findRanges(batch, ids);
+        const all = this.#referrersIn(batch);
+        const wanted = all.filter(({ target }) => ids.has(target));
+        const deleted = wanted.some(isCascade) ? byTarget(all.filter(isCascade)) : undefined;
+        for (const one of wanted) found.push([one, isCascade(one) ? withDescendants(one, deleted!) : []]);
+      };
+      const search = rowSearch(level.map(({ table, key }) => ({ table: tables.get(table)!, key })));
+      await history.forEachBatch(visit, isMigrated ? EVERYTHING : search);
+      visit({ offset: history.head + 1, changes: deletion });
+      level = found.flatMap(([referrer, gone]) => this.#accept(referrer, gone));
+    }
+  }
+
+  /** True if a later batch changes which rows refer to those that go. */
+  isOutdatedBy({ changes }: AnyBatch): boolean {
+    if (this.#gone.size === 0) return false;
+    return changes.some(({ table, key, before, after }) => {
+      if (before === undefined && this.#gone.has(rowId(table, key))) return true;
+      return this.#references.from(table).some((reference) => {
+        const [old, present] = [before, after].map((row) => targetOf(reference, row));
+        return old !== present && [old, present].some((id) => id !== undefined && this.#gone.has(id));
+      });
+    });
+  }
+
+  #goneAt(id: string, offset: number): GoneRow | undefined {
+    return this.#gone.get(id)?.find(({ range }) => covers(range, offset));
+  }
+
+  /** Returns the row, unless it is known. */
+  #add(row: GoneRow): readonly GoneRow[] {
+    const id = rowId(row.table, row.key);
+    const known = this.#gone.get(id) ?? [];
+    if (known.some(({ deletedAt }) => deletedAt === undefined || deletedAt === row.deletedAt)) return [];
+    this.#gone.set(id, [...known, row]);
+    return [row];
+  }
+
+  #findRanges({ offset, changes }: Changes, ids: ReadonlySet<string>): void {
+    for (const { table, key, kind } of changes) {
+      if (kind === 'update' || !ids.has(rowId(table, key))) continue;
+      for (const { deletedAt, range } of this.#gone.get(rowId(table, key))!) {
+        if (deletedAt === undefined) continue;
+        if (kind === 'delete' && offset < deletedAt) range.from = offset + 1;
+        if (kind === 'insert' && offset > deletedAt) range.to ??= offset;
+      }
+    }
+  }
+
+  /** The references that a batch makes and ends. */
+  #referrersIn({ offset, changes }: Changes): readonly Referrer[] {
+    const all: Referrer[] = [];
+    for (const { table, key, before, after } of changes) {
+      for (const reference of this.#references.from(table)) {
+        const [old, target] = [targetOf(reference, before), targetOf(reference, after)];
+        if (old === target) continue;
+        const isDeleted = after === undefined;
+        if (old !== undefined) all.push({ reference, key, row: before!, target: old, offset: offset - 1, isDeleted });
+        if (target !== undefined) all.push({ reference, key, row: after!, target, offset, isDeleted });
+      }
+    }
+    return all;
+  }
+
+  /** Returns the rows that are now known to go. */
+  #accept(referrer: Referrer, gone: readonly GoneRow[]): readonly GoneRow[] {
+    const { reference, key, row, target, offset } = referrer;
+    const { table, name, fields, onDelete } = reference;
+    const parent = this.#goneAt(target, offset);
+    if (parent === undefined) return [];
+    if (onDelete === 'setNull') {
+      const where = fields.map((field) => [field, row[field]] as const);
+      const patch = { table, key, fields: fields.map((field) => [field, null] as const), where, ...parent.range };
+      this.#nulled.set(JSON.stringify([rowId(table, key), name, target, parent.deletedAt]), patch);
+    } else if (gone.length === 0) this.#kept.set(rowId(table, key), referrer);
+    return gone.flatMap((one) => this.#add(one));
+  }
+}
+
+function targetOf(reference: TableReference, row: Row | undefined): string | undefined {
+  const key = row && referencedKey(reference, row);
+  return key && rowId(reference.target, key);
+}
+
+function isCascade({ isDeleted, reference }: Referrer): boolean {
+  return isDeleted && reference.onDelete === 'cascade';
+}
+
+function byTarget(referrers: readonly Referrer[]): Map<string, Referrer[]> {
+  const groups = new Map<string, Referrer[]>();
+  for (const one of referrers) {
+    if (!groups.has(one.target)) groups.set(one.target, []);
+    groups.get(one.target)!.push(one);
+  }
+  return groups;
+}
+
+/**
+ * A deleted row, and those that the same batch has deleted with it. Takes them out of `deleted`, which has the deleted
+ * rows of the batch by their targets.
+ */
+function withDescendants(first: Referrer, deleted: Map<string, readonly Referrer[]>): readonly GoneRow[] {
+  const all = [first];
+  for (const { reference, key } of all) {
+    const id = rowId(reference.table, key);
+    for (const child of deleted.get(id) ?? []) all.push(child);
+    deleted.delete(id);
+  }
+  return all.map(({ reference: { table }, key, offset }) => ({ table, key, deletedAt: offset + 1, range: {} }));
+}

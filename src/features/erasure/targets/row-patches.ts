@@ -1,0 +1,107 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import type { Shape } from '../../../codecs/shapes/shape.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import { copyPlain, getOwn, setOwn } from '../../../codecs/values/plain-data.js';
+import type { AnyChange } from '../../../log/batch.js';
+import type { OpenTransaction } from '../../../txn/transaction.js';
+import { changeOf } from '../../../txn/writes/row-change.js';
+import { keyId, rowId, type FieldValue, type RowPatch } from './erasure-plan.js';
+
+const NONE: readonly RowPatch[] = [];
+
+/** The patches of an erasure, by row. */
+export class RowPatches {
+  readonly all: RowPatch[] = [];
+  /** By table and `keyId`. */
+  readonly #byRow = new Map<string, Map<string, readonly RowPatch[]>>();
+
+  add(patch: RowPatch): void {
+    const { table, key } = patch;
+    const byKey = this.#byRow.get(table) ?? new Map<string, readonly RowPatch[]>();
+    this.#byRow.set(table, byKey.set(keyId(table, key), [...this.of(table, key), patch]));
+    this.all.push(patch);
+  }
+
+  get tables(): readonly string[] {
+    return [...this.#byRow.keys()];
+  }
+
+  hasTable(table: string): boolean {
+    return this.#byRow.has(table);
+  }
+
+  of(table: string, key: unknown): readonly RowPatch[] {
+    return this.#byRow.get(table)?.get(keyId(table, key)) ?? NONE;
+  }
+
+  /** Those that apply to the state at an offset. */
+  at(table: string, key: unknown, offset: number): readonly RowPatch[] {
+    const all = this.of(table, key);
+    return all === NONE ? all : all.filter((patch) => covers(patch, offset));
+  }
+
+  /** True if the row goes from the state at an offset. */
+  isGone(table: string, key: unknown, offset: number): boolean {
+    return this.at(table, key, offset).some(({ fields }) => fields === undefined);
+  }
+}
+
+export function covers({ from = 0, to = Infinity }: Pick<RowPatch, 'from' | 'to'>, offset: number): boolean {
+  return from <= offset && offset < to;
+}
+
+/**
+ * The changes of the transaction that corrects a state. They include each row that goes from the state before and
+ * still exists, even if it is the same: the log must insert it again.
+ */
+export function correctingChanges({ engine, offset }: OpenTransaction, patches: readonly RowPatch[]): AnyChange[] {
+  const changes = engine.changes(changeOf);
+  const ids = new Set(changes.map(({ table, key }) => rowId(table, key)));
+  for (const patch of patches) {
+    const { table: name, key, fields } = patch;
+    const table = fields === undefined && covers(patch, offset - 1) ? engine.tables.get(name) : undefined;
+    const row = table?.rowByKey(table.toPrimaryKey(key));
+    if (row === undefined || ids.has(rowId(name, key))) continue;
+    ids.add(rowId(name, key));
+    changes.push(changeOf(table!, row, row));
+  }
+  return changes;
+}
+
+/** Returns the names under which data may have a field. */
+export type NamesOf = (field: string) => readonly string[];
+
+/** Returns the same row if the patch does not change it. */
+export function patchedRow(
+  row: Row,
+  { fields, where = [] }: RowPatch,
+  shape: Shape | undefined,
+  namesOf: NamesOf,
+): Row {
+  const isMatch = where.every(([field, value]) => namesOf(field).some((name) => equalPlain(getOwn(row, name), value)));
+  return isMatch ? withFields(row, fields!, shape, namesOf) : row;
+}
+
+/**
+ * Sets the fields that the data have. Defaults stay: data that were stored without the field have no place for another
+ * value, and get the default whenever they are read.
+ */
+export function withFields(
+  data: Row,
+  fields: Iterable<FieldValue>,
+  shape: Shape | undefined,
+  namesOf: NamesOf = (field) => [field],
+): Row {
+  let copy: Record<string, unknown> | undefined;
+  const stored = [...fields].flatMap(([field, value]) => namesOf(field).map((name) => ({ field, name, value })));
+  for (const { field, name, value } of stored) {
+    if (!Object.hasOwn(data, name) || equalPlain(data[name], value)) continue;
+    const fallback = shape?.kind === 'record' ? shape.fields.find((one) => one.name === field)?.fallback : undefined;
+    if (fallback !== undefined && equalPlain(data[name], fallback)) continue;
+    copy ??= { ...data };
+    // Dates and bytes are copied, since a reader can change them.
+    if (value === undefined) Reflect.deleteProperty(copy, name);
+    else setOwn(copy, name, copyPlain(value, 'RowInvalid'));
+  }
+  return copy ?? data;
+}

@@ -1,0 +1,96 @@
+import type { CurrentSchema } from '../../../codecs/evolution/current-schema.js';
+import { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
+import type { Position } from '../../../codecs/schema-history/position.js';
+import { schemaInNotes } from '../../../log/format/schema-notes.js';
+import type { TableState } from '../../../projections/tables/table-state.js';
+import { tupleOf } from '../../../log/batch.js';
+import type { Entry } from '../../../log/byte-log.js';
+import { caseVariants, foldCase } from './letter-case.js';
+import { escapeForPattern } from './text-search.js';
+
+/** True if encoded batches may have something to erase. */
+export type ByteSearch = (bytes: Uint8Array) => boolean;
+
+/** A regular expression with more texts gets slower than decoding. */
+const TEXTS_MAX = 1000;
+
+/** The start of a text is enough to find it. A long one would exceed the size limit of regular expressions. */
+const LENGTH_MAX = 32;
+
+/** Each byte becomes one character, so that the search functions of strings can be used. They are much faster. */
+const bytesAsText = new TextDecoder('latin1');
+const encoder = new TextEncoder();
+
+export const EVERYTHING: ByteSearch = () => true;
+
+/**
+ * Searches encoded batches for texts in any letter case, which is much faster than decoding them. Both codecs write
+ * strings in UTF-8, JSON with escapes. Finds too much rather than too little.
+ */
+export function byteSearch(texts: readonly string[]): ByteSearch {
+  if (texts.length > TEXTS_MAX) return EVERYTHING;
+  if (texts.length === 0) return () => false;
+  const forms = new Set(texts.flatMap((text) => [text, JSON.stringify(text).slice(1, -1)]).map(foldCase));
+  const pattern = new RegExp(
+    Array.from(forms, (form) => Array.from(form).slice(0, LENGTH_MAX).map(inAnyCase).join('')).join('|'),
+  );
+  return (bytes) => pattern.test(bytesAsText.decode(bytes));
+}
+
+/** A regular expression for the bytes of a character in any letter case. */
+function inAnyCase(folded: string): string {
+  const forms = caseVariants(folded).map((one) => escapeForPattern(bytesAsText.decode(encoder.encode(one))));
+  return forms.length === 1 ? forms[0]! : `(?:${forms.join('|')})`;
+}
+
+/** Searches for the changes of rows, and of those that refer to them. */
+export function rowSearch(rows: readonly { table: TableState; key: unknown }[]): ByteSearch {
+  const texts = rows.map(({ table, key }) => textOfKey(table, key));
+  return texts.includes(undefined) ? EVERYTHING : byteSearch(texts as string[]);
+}
+
+/** A text that each encoded change of a row has; undefined if there is none, as with a number as key. */
+export function textOfKey({ definition }: TableState, key: unknown): string | undefined {
+  const { primaryKey, shape, isMigrated } = definition;
+  // A migration step may have changed the key.
+  if (isMigrated === true || shape.kind !== 'record') return undefined;
+  return tupleOf(key).find((part, i): part is string => {
+    const field = shape.fields.find(({ name }) => name === primaryKey[i]);
+    // Literals are encoded as numbers.
+    return typeof part === 'string' && part !== '' && field?.shape.kind === 'string';
+  });
+}
+
+/**
+ * Returns a function that applies a search for the texts of keys to an entry of a log. It finds all entries from before
+ * a text of a key was one: literals are encoded as numbers. It also finds those with events from before a migration
+ * step, which can compose a text.
+ */
+export function entrySearch(today: CurrentSchema): (entry: Entry, search: ByteSearch) => boolean {
+  const searchable = new Map<string, boolean>();
+  return ({ body, schema: { fingerprint, notes } }, search) => {
+    let hasTexts = searchable.get(fingerprint);
+    if (hasTexts === undefined) {
+      const mapping = SchemaMapping.of(schemaInNotes(notes), today);
+      hasTexts = hasTextKeys(mapping) && !mapping.hasEventSteps;
+      searchable.set(fingerprint, hasTexts);
+    }
+    return !hasTexts || search(body);
+  };
+}
+
+/** True if the keys of stored rows have texts wherever they have them today. */
+function hasTextKeys(mapping: SchemaMapping): boolean {
+  return mapping.written.tables.every((table) => {
+    const now = mapping.tableOf(table.name);
+    if (now === undefined && !mapping.isDropped('tables', table.name)) return true;
+    const writer = mapping.asWritten(table);
+    const isText = ({ definitions }: Position): boolean => definitions.every(({ shape }) => shape.kind === 'string');
+    // The rows of a dropped table are erased with those of a later one of that name.
+    if (now === undefined) return table.primaryKey.every((name) => isText(writer.root.fields.get(name)!));
+    const reader = mapping.asDefined(now);
+    const keys = now.primaryKey.map((name) => reader.root.fields.get(name)!).filter(isText);
+    const stored = [...writer.root.fields.values()].filter(isText).map((position) => writer.idAt(position));
+    return keys.every((key) => reader.idsAt(key).some((id) => stored.includes(id)));
+  });
+}

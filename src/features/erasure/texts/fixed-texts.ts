@@ -1,0 +1,37 @@
+import type { Shape } from '../../../codecs/shapes/shape.js';
+
+/** The texts in data that come from their codec, and therefore stay. */
+export interface FixedTexts {
+  /** Whether a property is a field. The entries of a map can be named after a row, for example. */
+  readonly isField: (name: string) => boolean;
+  readonly literals: ReadonlySet<string>;
+}
+
+export const WITHOUT_CODEC: FixedTexts = {
+  isField: (name) => /^[\p{L}_$][\p{L}\p{N}_$]*$/u.test(name),
+  literals: new Set(),
+};
+
+const known = new WeakMap<Shape, FixedTexts>();
+
+export function fixedTextsOf(shape: Shape): FixedTexts {
+  let fixed = known.get(shape);
+  if (fixed !== undefined) return fixed;
+  const parts = [...partsOf(shape)];
+  const names = new Set(parts.flatMap((one) => (one.kind === 'record' ? one.fields.map(({ name }) => name) : [])));
+  const values = parts.flatMap((one) => (one.kind === 'enum' ? one.values : []));
+  fixed = {
+    isField: parts.some(({ kind }) => kind === 'map') ? (name) => names.has(name) : WITHOUT_CODEC.isField,
+    literals: new Set(values.filter((value) => typeof value === 'string')),
+  };
+  known.set(shape, fixed);
+  return fixed;
+}
+
+function* partsOf(shape: Shape): Generator<Shape> {
+  yield shape;
+  if (shape.kind === 'list' || shape.kind === 'map') yield* partsOf(shape.item);
+  if (shape.kind === 'record') for (const field of shape.fields) yield* partsOf(field.shape);
+  if (shape.kind === 'tuple') for (const item of shape.items) yield* partsOf(item);
+  if (shape.kind === 'union') for (const branch of shape.branches) yield* partsOf(branch);
+}

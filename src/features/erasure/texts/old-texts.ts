@@ -1,0 +1,244 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { getOwn, isPlainObject } from '../../../codecs/values/plain-data.js';
+import { tupleOf, type AnyBatch } from '../../../log/batch.js';
+import type { TableState } from '../../../projections/tables/table-state.js';
+import { keyId, type ErasurePlan, type OldText } from '../targets/erasure-plan.js';
+import { fixedTextsOf } from './fixed-texts.js';
+import { foldCase } from './letter-case.js';
+import { textFinder, type FindTexts } from './text-search.js';
+import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
+import type { WrittenRow } from '../older-schemas/written-rows.js';
+
+/** Takes the place of a text where the caller has given no replacement. */
+export const ERASED_TEXT = 'erased';
+
+/** Shorter texts say little, and are part of many others. */
+const LENGTH_MIN = 4;
+/** The same for texts without letters, such as numbers: those of a year or a price are common. */
+const NUMBER_LENGTH_MIN = 7;
+
+/** A text that is part of more values of other rows is too common to be replaced everywhere. */
+const SPARED_MAX = 1000;
+
+/** How texts are written within others: in web addresses, in forms, in JSON, and with other characters. */
+const ENCODINGS: readonly ((text: string) => string)[] = [
+  encodeURIComponent,
+  (text) => encodeURIComponent(text).replaceAll('%20', '+'),
+  (text) => JSON.stringify(text).slice(1, -1),
+  (text) => text.normalize('NFC'),
+  (text) => text.normalize('NFD'),
+  (text) => text.replaceAll('ß', 'ss'),
+];
+
+/** The row to erase, as `erase` was given it. */
+export interface ErasedValues {
+  readonly table: TableState;
+  /** As callers write it. */
+  readonly key: unknown;
+  /** The new values of the erased fields; undefined if the whole row goes. */
+  readonly fields: Readonly<Record<string, unknown>> | undefined;
+  /** The texts to replace everywhere, in place of those of the row. */
+  readonly texts: readonly string[] | undefined;
+}
+
+/**
+ * The texts that the erased fields of a row have had, and what other rows have in common with them. Outside the row,
+ * only texts can be recognised as its values.
+ */
+export class OldTexts {
+  readonly #erased: ErasedValues;
+  readonly #id: string;
+  /** By old text, the fields that have had it. */
+  readonly #found = new Map<string, Set<string>>();
+  /** The texts of the row's fields that are not erased. */
+  readonly #kept = new Set<string>();
+  readonly #literals: ReadonlySet<string>;
+  /** By field, finds the texts that it has had. Undefined until it is needed. */
+  #finders: ReadonlyMap<string, FindTexts> | undefined;
+  /** By folded text, the values of other rows that have it in the same field. */
+  readonly #others = new Map<string, Set<string>>();
+
+  constructor(erased: ErasedValues) {
+    const { table, key } = erased;
+    this.#erased = erased;
+    this.#id = keyId(table.name, key);
+    this.#literals = fixedTextsOf(table.definition.shape).literals;
+  }
+
+  /** The texts that are looked for in other rows; none if the caller has chosen the texts. */
+  get compared(): readonly string[] {
+    return this.#erased.texts === undefined ? [...this.#found.keys(), ...this.#keyParts().keys()] : [];
+  }
+
+  /** Collects the texts of the row. */
+  addBatch(batch: AnyBatch): void {
+    for (const row of this.#versionsIn(batch, true)) this.addRow(row);
+  }
+
+  addWritten(written: WrittenRow): void {
+    if (this.#isErased(written.key)) this.addRow(this.#erasedPartOf(written), written.literals);
+  }
+
+  compareWritten(written: WrittenRow): void {
+    this.#compare(this.#erasedPartOf(written), written.key);
+  }
+
+  #erasedPartOf({ row, valuesOf }: WrittenRow): Row {
+    const { fields } = this.#erased;
+    return fields === undefined ? row : Object.fromEntries(Object.keys(fields).map((name) => [name, valuesOf(name)]));
+  }
+
+  /** @param literals those of the type that the row was written with */
+  addRow(row: Row | undefined, literals = this.#literals): void {
+    const { fields: erased } = this.#erased;
+    for (const [field, value] of Object.entries(row === undefined ? {} : withUnknownFields(row))) {
+      const isKept = erased !== undefined && !Object.hasOwn(erased, field);
+      for (const text of textsIn(value)) {
+        if (isKept && Object.hasOwn(row!, field)) this.#kept.add(text);
+        if (
+          isKept ||
+          text === '' ||
+          literals.has(text) ||
+          this.#literals.has(text) ||
+          this.#found.get(text)?.has(field) === true
+        )
+          continue;
+        this.#found.set(text, (this.#found.get(text) ?? new Set<string>()).add(field));
+        this.#finders = undefined;
+      }
+    }
+  }
+
+  /** Compares the other rows of the table with the texts that were collected. */
+  compareBatch(batch: AnyBatch): void {
+    for (const row of this.#versionsIn(batch, false)) this.compareRow(row);
+  }
+
+  compareRow(row: Row): void {
+    this.#compare(row, this.#erased.table.keyOf(row));
+  }
+
+  #isErased(key: unknown): boolean {
+    return keyId(this.#erased.table.name, key) === this.#id;
+  }
+
+  #compare(given: Row, key: unknown): void {
+    const row = withUnknownFields(given);
+    this.#finders ??= this.#createFinders();
+    for (const [field, find] of this.#finders) {
+      for (const value of textsIn(getOwn(row, field))) {
+        for (const { found } of find(foldCase(value))) {
+          if (this.#isErased(key)) return;
+          const values = this.#others.get(found) ?? new Set();
+          if (values.size <= SPARED_MAX) this.#others.set(found, values.add(value));
+        }
+      }
+    }
+  }
+
+  /** True if a text has one of these, in any letter case. */
+  isPartOf(value: unknown): boolean {
+    if (typeof value !== 'string') return false;
+    const text = foldCase(value);
+    return [...this.#found.keys()].some((old) => old.length > 1 && text.includes(foldCase(old)));
+  }
+
+  plan(): Required<Pick<ErasurePlan, 'texts' | 'spared' | 'keys'>> {
+    const chosen = this.#erased.texts?.map((old) => ({
+      old,
+      by: this.#replacementOf(old),
+      isEverywhere: true,
+      isChosen: true,
+    }));
+    const all = chosen ?? Array.from(this.#found.keys(), (old) => this.#oldText(old));
+    const byOld = new Map<string, OldText>(all.map((text) => [text.old, text]));
+    for (const encode of ENCODINGS) {
+      for (const text of all) {
+        const old = encode(text.old);
+        if (!byOld.has(old)) byOld.set(old, { ...text, old, by: encode(text.by) });
+      }
+    }
+    const others = [...[...this.#others.values()].flatMap((values) => [...values]), ...this.#keptWithOtherCase(all)];
+    return {
+      texts: [...byOld.values()].filter((text) => !comesBack(text)).sort((a, b) => (a.old < b.old ? -1 : 1)),
+      spared: [...new Set(others.flatMap((value) => [value, ...ENCODINGS.map((encode) => encode(value))]))].sort(),
+      keys: [...this.#keyParts().keys()].filter((part) => !this.#isShared(part)),
+    };
+  }
+
+  /** The values that the row keeps, and that have an old text only in other letter case, as an address has a name. */
+  #keptWithOtherCase(texts: readonly OldText[]): readonly string[] {
+    const exact = textFinder(texts.map(({ old }) => old));
+    const folded = textFinder(texts.map(({ old }) => foldCase(old)));
+    return [...this.#kept].filter((value) => folded(foldCase(value)).length > 0 && exact(value).length === 0);
+  }
+
+  *#versionsIn({ changes }: AnyBatch, isOwn: boolean): Generator<Row> {
+    for (const { table, key, before, after } of changes) {
+      if (table !== this.#erased.table.name || (keyId(table, key) === this.#id) !== isOwn) continue;
+      if (before !== undefined) yield before;
+      if (after !== undefined) yield after;
+    }
+  }
+
+  /** The parts of the key that can be recognised in other data, with their fields. */
+  #keyParts(): ReadonlyMap<string, Set<string>> {
+    const { table, key } = this.#erased;
+    const parts = tupleOf(key).map((part, i) => [part, new Set([table.definition.primaryKey[i]!])] as const);
+    return new Map(parts.flatMap(([part, fields]) => (isKeyText(part) ? [[part, fields]] : [])));
+  }
+
+  #createFinders(): ReadonlyMap<string, FindTexts> {
+    const byField = new Map<string, Set<string>>();
+    if (this.#erased.texts === undefined)
+      for (const [text, fields] of [...this.#found, ...this.#keyParts()])
+        for (const field of fields) byField.set(field, (byField.get(field) ?? new Set<string>()).add(foldCase(text)));
+    return new Map(Array.from(byField, ([field, texts]) => [field, textFinder([...texts])]));
+  }
+
+  #oldText(old: string): OldText {
+    const folded = foldCase(old);
+    const isShared = this.#isShared(old);
+    const isExact = !isShared && [...(this.#others.get(folded) ?? [])].some((value) => foldCase(value) === folded);
+    return {
+      old,
+      by: this.#replacementOf(old),
+      isEverywhere: !isShared && this.#isDistinctive(old),
+      isShared,
+      isExact,
+    };
+  }
+
+  #isShared(text: string): boolean {
+    const values = this.#others.get(foldCase(text));
+    return values !== undefined && (values.has(text) || values.size > SPARED_MAX);
+  }
+
+  #replacementOf(text: string): string {
+    const values = Array.from(this.#found.get(text) ?? [], (field) => this.#erased.fields?.[field]);
+    return values.find((value) => typeof value === 'string') ?? ERASED_TEXT;
+  }
+
+  #isDistinctive(text: string): boolean {
+    const fields = this.#found.get(text)!;
+    if (this.#erased.table.definition.primaryKey.some((field) => fields.has(field))) return isKeyText(text);
+    return text.length >= (/\p{L}/u.test(text) ? LENGTH_MIN : NUMBER_LENGTH_MIN);
+  }
+}
+
+/** True if the key of a row can be recognised in other data. Numbers are often the keys of several tables. */
+function isKeyText(key: unknown): key is string {
+  return typeof key === 'string' && key.length > 1 && /\p{L}/u.test(key);
+}
+
+/** True if a text would be there again after it was replaced. */
+function comesBack({ old, by }: OldText): boolean {
+  const [part, whole] = [foldCase(old), foldCase(by)];
+  return whole.includes(part) && textFinder([part])(whole).length > 0;
+}
+
+function* textsIn(value: unknown): Generator<string> {
+  if (typeof value === 'string') yield value;
+  else if (Array.isArray(value)) for (const item of value) yield* textsIn(item);
+  else if (isPlainObject(value)) for (const item of Object.values(value)) yield* textsIn(item);
+}

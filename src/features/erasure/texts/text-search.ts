@@ -1,0 +1,116 @@
+import { bisect } from '../../../platform/bisect.js';
+
+export interface Match {
+  readonly at: number;
+  readonly found: string;
+}
+
+/** Finds texts in a string, where they are not part of a longer word. The matches do not overlap. */
+export type FindTexts = (text: string) => readonly Match[];
+
+const NO_MATCHES: readonly Match[] = [];
+
+/** With more texts, a regular expression gets slow: 30 µs for a short string with 10,000 of them (Node 20). */
+const PATTERN_TEXTS_MAX = 1000;
+
+/** V8 refuses a regular expression with a much longer text as too large. */
+const PATTERN_LENGTH_MAX = 1000;
+
+/** Letters of scripts without spaces between words, or that add endings to names. Each can begin a word. */
+const UNSPACED = `[${['Han', 'Hiragana', 'Katakana', 'Hangul', 'Thai', 'Lao', 'Khmer', 'Myanmar']
+  .map((script) => String.raw`\p{scx=${script}}`)
+  .join('')}]`;
+const LETTER = String.raw`(?!${UNSPACED})[\p{L}\p{N}]`;
+/** Characters in web addresses and in JSON. Their last letters are no part of the word that follows. */
+const ESCAPE = String.raw`%[\dA-Fa-f]{2}|\\[bfnrt]|\\u[\dA-Fa-f]{4}`;
+const START = `(?:(?<!${LETTER})|(?<=${ESCAPE}))`;
+const END = `(?!${LETTER})`;
+
+export function textFinder(texts: readonly string[]): FindTexts {
+  const fitsPattern = texts.length <= PATTERN_TEXTS_MAX && texts.every(({ length }) => length <= PATTERN_LENGTH_MAX);
+  return fitsPattern ? finderByPattern(texts) : finderByWord(texts);
+}
+
+export function finderByPattern(texts: readonly string[]): FindTexts {
+  if (texts.length === 0) return () => NO_MATCHES;
+  const alternatives = longestFirst(texts).map(escapeForPattern).join('|');
+  const compiled = new RegExp(`${START}(?:${alternatives})${END}`, 'gu');
+  // Most strings have none of the texts, which is found out much faster without looking at their ends.
+  const anywhere = new RegExp(alternatives, 'u');
+  return (text) =>
+    anywhere.test(text) ? Array.from(text.matchAll(compiled), (one) => ({ at: one.index, found: one[0] })) : NO_MATCHES;
+}
+
+/** Finds texts by their first words, in a time that grows with the logarithm of their number. */
+export function finderByWord(texts: readonly string[]): FindTexts {
+  /** By first word and its position, the texts in ascending order. */
+  const byWord = new Map<string, Map<number, string[]>>();
+  for (const found of texts.toSorted()) {
+    const [word] = wordsIn(found);
+    if (word === undefined) continue;
+    const groups = byWord.get(word[0]) ?? new Map<number, string[]>();
+    const group = groups.get(word.index) ?? [];
+    group.push(found);
+    byWord.set(word[0], groups.set(word.index, group));
+  }
+  return (text) => {
+    const matches: Match[] = [];
+    let end = 0;
+    for (const word of wordsIn(text)) {
+      let match: Match | undefined;
+      for (const [wordAt, group] of byWord.get(word[0]) ?? []) {
+        const at = word.index - wordAt;
+        const found = at < end ? '' : longestAt(text, at, group);
+        if (found.length > (match?.found.length ?? 0)) match = { at, found };
+      }
+      if (match === undefined) continue;
+      matches.push(match);
+      end = match.at + match.found.length;
+    }
+    return matches;
+  };
+}
+
+/** The longest of the sorted texts that is whole at a position; the empty text if there is none. */
+function longestAt(text: string, at: number, sorted: readonly string[]): string {
+  const lastUpTo = (bound: string): string | undefined =>
+    sorted[bisect(0, sorted.length, (i) => sorted[i]! > bound) - 1];
+  let rest = text.slice(at);
+  for (let found = lastUpTo(rest); found !== undefined; found = lastUpTo(rest)) {
+    let common = 0;
+    while (common < found.length && found[common] === rest[common]) common++;
+    if (common === found.length && isWhole(text, at, common)) return found;
+    // Each other text that `rest` begins with is also a beginning of this one.
+    rest = rest.slice(0, Math.min(common, found.length - 1));
+  }
+  return '';
+}
+
+/** True if a part of a text neither begins nor ends within a word. */
+export function isWhole(text: string, at: number, length: number): boolean {
+  return isAt(STARTS, text, at) && isAt(ENDS, text, at + length);
+}
+
+/** A regular expression that matches exactly this text. */
+export function escapeForPattern(text: string): string {
+  return text.replaceAll(/[\\^$.*+?()[\]{}|/]/g, String.raw`\$&`);
+}
+
+/** Of two texts that begin at the same place, the longer one counts. */
+function longestFirst(texts: readonly string[]): string[] {
+  return texts.toSorted((a, b) => b.length - a.length);
+}
+
+const WORDS = new RegExp(String.raw`${ESCAPE}|(?=\p{L})${UNSPACED}|(?:${LETTER})+`, 'gu');
+const STARTS = new RegExp(START, 'uy');
+const ENDS = new RegExp(END, 'uy');
+
+function* wordsIn(text: string): Generator<RegExpExecArray> {
+  for (const word of text.matchAll(WORDS)) if (!/^[%\\]/.test(word[0])) yield word;
+}
+
+/** @param pattern a sticky one */
+function isAt(pattern: RegExp, text: string, at: number): boolean {
+  pattern.lastIndex = at;
+  return pattern.test(text);
+}

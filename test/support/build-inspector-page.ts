@@ -1,9 +1,0 @@
-import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
-
-import { root } from './repository.js';
-
-/** Builds the page of the inspector from its present sources, once before all tests. */
-export function setup(): void {
-  execFileSync(process.execPath, [join(root, 'scripts/build-page.mjs')], { stdio: 'inherit' });
-}

@@ -1,0 +1,49 @@
+import { fileLog, type Disk, type FileLogOptions, type FileLogPlan, type Host } from '../../../src/entries/log-file.js';
+
+/** The host of a simulated log: its processes, tokens and timers. Timers fire only when `fireTimers` is called. */
+export class SimulatedHost {
+  #process = 1;
+  #tokens = 0;
+  readonly #timers = new Map<number, () => void>();
+
+  /** Kills the current process, and starts another. */
+  kill(): void {
+    this.#process++;
+    this.#timers.clear();
+  }
+
+  fireTimers(): void {
+    const timers = [...this.#timers.values()];
+    this.#timers.clear();
+    for (const timer of timers) timer();
+  }
+
+  /** Fires timers until a promise is settled. Opening a folder with an unreadable lock file waits for them. */
+  async fireTimersUntil<A>(settled: Promise<A>): Promise<A> {
+    const firing = setInterval(() => this.fireTimers());
+    try {
+      return await settled;
+    } finally {
+      clearInterval(firing);
+    }
+  }
+
+  plan(disk: Disk, options: Partial<FileLogOptions> = {}): FileLogPlan {
+    return fileLog({ dir: 'log', segmentBytes: 600, ...options, host: { ...this.#parts(), disk } });
+  }
+
+  #parts(): Partial<Host> {
+    const me = { pid: this.#process, host: 'simulated' };
+    return {
+      me,
+      isAlive: ({ pid }) => Promise.resolve(pid === this.#process),
+      token: () => (++this.#tokens).toString(16).padStart(32, '0'),
+      after: (_, then) => {
+        const id = ++this.#tokens;
+        this.#timers.set(id, then);
+        return () => this.#timers.delete(id);
+      },
+      watch: () => () => undefined,
+    };
+  }
+}

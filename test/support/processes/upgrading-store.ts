@@ -1,0 +1,32 @@
+/**
+ * Opens a store whose rows an older release has written, and moves them in portions: `node upgrading-store DIR`. Prints
+ * the first row of each portion, then `open HEAD`.
+ */
+import { writeSync } from 'node:fs';
+
+import * as t from 'io-ts';
+
+import { openStore, table, upgrade } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
+
+const oldCustomers = table(t.strict({ id: t.Int, street: t.string }), { primaryKey: 'id' });
+const tables = {
+  customers: table(t.strict({ id: t.Int }), { primaryKey: 'id' }),
+  addresses: table(t.strict({ id: t.Int, customer: t.Int, street: t.string }), { primaryKey: 'id' }),
+};
+const split = upgrade({
+  name: 'addresses',
+  from: { customers: oldCustomers },
+  to: tables,
+  portions: { of: 'customers', rows: 10 },
+  run(_, tx, rows) {
+    writeSync(1, `${rows[0]!.id}\n`);
+    for (const { id, street } of rows)
+      tx.addresses.insert({ id: tx.nextId('address'), customer: id, street: street.toUpperCase() });
+  },
+});
+
+const [dir] = process.argv.slice(2) as [string];
+const store = await openStore({ tables, upgrades: [split], drop: 'all', log: fileLog({ dir }) });
+writeSync(1, `open ${store.head}\n`);
+await store.close();

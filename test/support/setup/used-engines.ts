@@ -1,0 +1,14 @@
+import { Engine } from '../../../src/projections/tables/engine.js';
+
+/** More than an ordinary test creates, so that only property tests exceed it. */
+const ENGINES_MAX = 100;
+
+/** The engines that began a transaction since this set was last cleared. */
+export const used = new Set<Engine>();
+const begin = Object.getOwnPropertyDescriptor(Engine.prototype, 'begin')!.value as (this: Engine) => void;
+
+Engine.prototype.begin = function (this: Engine): void {
+  used.add(this);
+  if (used.size > ENGINES_MAX) used.delete(used.values().next().value!);
+  begin.call(this);
+};
