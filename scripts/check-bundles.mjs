@@ -30,7 +30,7 @@ const PROGRAMS = [
       import * as t from 'io-ts';
       import { connect } from 'memoir/client';
       import { table } from 'memoir/core';
-      import { commandOn } from 'memoir/fsm';
+      import { commandOn } from 'memoir/commands';
       import { queryOn } from 'memoir/query';
 
       const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
@@ -89,7 +89,8 @@ const PROGRAMS = [
     source: `
       import * as t from 'io-ts';
       import { table } from 'memoir';
-      import { commandOn, createFsm } from 'memoir/fsm';
+      import { commandOn } from 'memoir/commands';
+      import { createFsm } from 'memoir/fsm';
 
       const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
       const add = commandOn(tables)(t.string, (tx, id) => tx.tasks.insert({ id }));

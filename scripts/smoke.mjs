@@ -71,7 +71,8 @@ await page.close();
 const MACHINE = `import fc from 'fast-check';
 import * as t from 'io-ts';
 import { MemoirError, table } from 'memoir';
-import { commandOn, createFsm } from 'memoir/fsm';
+import { commandOn } from 'memoir/commands';
+import { createFsm } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { fsmContract } from 'memoir/testing';
 

@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 
 import type { ByteCodec } from 'memoir';
-import { commandOn, createFsm, Rejection } from 'memoir/fsm';
+import { commandOn, Rejection } from 'memoir/commands';
+import { createFsm } from 'memoir/fsm';
 
 import type { Mode } from '../harness/mode.js';
 import { STATUSES } from '../peers/rows.js';

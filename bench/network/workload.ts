@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 import { table } from 'memoir';
-import { commandOn } from 'memoir/fsm';
+import { commandOn } from 'memoir/commands';
 import { queryOn } from 'memoir/query';
 
 import type { Order } from '../harness/launch.js';

@@ -1,7 +1,7 @@
 // What agents can do from the page. Each command runs in the browser at once, and then on the server, which decides.
 
 import * as t from 'io-ts';
-import { commandOn, Rejection } from 'memoir/fsm';
+import { commandOn, Rejection } from 'memoir/commands';
 
 import { events, tables, type Tx } from './tables.js';
 

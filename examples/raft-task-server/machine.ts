@@ -1,6 +1,7 @@
 /** The commands of ../task-server.ts as a replicated state machine. */
 import * as t from 'io-ts';
-import { commandOn, createFsm, Rejection } from 'memoir/fsm';
+import { commandOn, Rejection } from 'memoir/commands';
+import { createFsm } from 'memoir/fsm';
 
 import { assign, BadDefinition, define, IllegalMove, move, start, tables } from '../task-server.js';
 

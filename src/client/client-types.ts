@@ -1,7 +1,7 @@
 import type { Observable } from 'rxjs';
 
 import type { Position, Tables, View } from '../entries/core.js';
-import type { AnswerOf, InputOf, User } from '../entries/fsm.js';
+import type { AnswerOf, InputOf, User } from '../entries/commands.js';
 import type { Problem } from '../protocol/problem.js';
 import type { Query } from '../entries/query.js';
 

@@ -1,6 +1,6 @@
 import { MemoirError, type Position } from '../entries/core.js';
 // Not from the entry: the package would then have it in one chunk with the state machine.
-import { Rejection } from '../fsm/rejection.js';
+import { Rejection } from '../commands/rejection.js';
 import { sequenceId } from '../protocol/caller.js';
 import type { CommandOutcome, CommandsRequest, Refusal } from '../protocol/commands.js';
 import { fromWire } from '../protocol/wire-values.js';

@@ -1,7 +1,7 @@
 import { BehaviorSubject, type Observable } from 'rxjs';
 
 import { MemoirError, type Position, type Tables } from '../entries/core.js';
-import type { Commands } from '../entries/fsm.js';
+import type { Commands } from '../entries/commands.js';
 import { callInfo, sequenceId } from '../protocol/caller.js';
 import { inputReader } from '../protocol/command-input.js';
 import type { CommandsResponse, Refusal } from '../protocol/commands.js';

@@ -1,27 +1,54 @@
+export type { CallAnswer } from '../commands/command-types.js';
 export { bisect, type Divergence } from '../fsm/bisect.js';
-export { commandOn, type DefineCommand, type DefineCommands } from '../fsm/define-command.js';
-export type {
-  Answer,
-  AnswerOf,
-  CallAnswer,
-  CallInfo,
-  Command,
-  CommandOptions,
-  Commands,
-  Driven,
-  Entry,
-  EntryInfo,
-  Fsm,
-  FsmSnapshot,
-  Handler,
-  InputOf,
-  StateMachine,
-  Upcast,
-  Watched,
-  WaitOptions,
-  WatchOptions,
-} from '../fsm/types.js';
 export { createFsm, type FsmOptions } from '../fsm/create-fsm.js';
 export type { OnInvalid } from '../fsm/entry-applier.js';
-export { Rejection } from '../fsm/rejection.js';
-export type { Caller, User } from '../protocol/caller.js';
+export type {
+  Answer,
+  Driven,
+  Entry,
+  Fsm,
+  FsmSnapshot,
+  StateMachine,
+  WaitOptions,
+  WatchOptions,
+  Watched,
+} from '../fsm/types.js';
+
+export type {
+  /** @deprecated Import it from `memoir/commands`. */
+  AnswerOf,
+  /** @deprecated Import it from `memoir/commands`. */
+  CallInfo,
+  /** @deprecated Import it from `memoir/commands`. */
+  Command,
+  /** @deprecated Import it from `memoir/commands`. */
+  CommandOptions,
+  /** @deprecated Import it from `memoir/commands`. */
+  Commands,
+  /** @deprecated Import it from `memoir/commands`. */
+  EntryInfo,
+  /** @deprecated Import it from `memoir/commands`. */
+  Handler,
+  /** @deprecated Import it from `memoir/commands`. */
+  InputOf,
+  /** @deprecated Import it from `memoir/commands`. */
+  Upcast,
+} from '../commands/command-types.js';
+export {
+  /** @deprecated Import it from `memoir/commands`. */
+  commandOn,
+  /** @deprecated Import it from `memoir/commands`. */
+  type DefineCommand,
+  /** @deprecated Import it from `memoir/commands`. */
+  type DefineCommands,
+} from '../commands/define-command.js';
+export {
+  /** @deprecated Import it from `memoir/commands`. */
+  Rejection,
+} from '../commands/rejection.js';
+export type {
+  /** @deprecated Import it from `memoir/commands`. */
+  Caller,
+  /** @deprecated Import it from `memoir/commands`. */
+  User,
+} from '../protocol/caller.js';

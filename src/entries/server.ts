@@ -1,4 +1,4 @@
-export { sessionTables, type SessionTables } from '../fsm/session-tables.js';
+export { sessionTables, type SessionTables } from '../commands/session-tables.js';
 export type { CommandOutcome, CommandsRequest, CommandsResponse, Refusal, WireCommand } from '../protocol/commands.js';
 export type { WireTable } from '../protocol/definitions.js';
 export type { Problem, ProblemReason } from '../protocol/problem.js';

@@ -1,5 +1,6 @@
 import { equalPlain, MemoirError, type ReadableStore, type Tables } from '../entries/index.js';
-import type { Commands, Fsm } from './types.js';
+import type { Commands } from '../commands/command-types.js';
+import type { Fsm } from './types.js';
 
 /** The point at which two replicas diverged. */
 export interface Divergence {
@@ -30,7 +31,8 @@ type Replica = Pick<Fsm<Tables, Commands<Tables>>, 'indexOf' | 'appliedIndex'> &
  * ```ts
  * import * as t from 'io-ts';
  * import { table } from 'memoir';
- * import { bisect, commandOn, createFsm } from 'memoir/fsm';
+ * import { commandOn } from 'memoir/commands';
+ * import { bisect, createFsm } from 'memoir/fsm';
  *
  * const tables = { rows: table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' }) };
  * const command = commandOn(tables);

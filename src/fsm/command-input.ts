@@ -1,6 +1,6 @@
 import { MemoirError, purely, valueCoder } from '../entries/index.js';
 import type { ByteCodec, Codec, StandardSchema, ValueCoder } from '../entries/index.js';
-import type { CommandOptions } from './types.js';
+import type { CommandOptions } from '../commands/command-types.js';
 
 const NAME_BYTES_MAX = 255;
 const VERSION_MAX = 0xffff;

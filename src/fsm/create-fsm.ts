@@ -10,10 +10,12 @@ import type {
   TablesOf,
 } from '../entries/index.js';
 import { CommandGuard } from './command-guard.js';
-import { EntryApplier, type AnyCommand, type OnInvalid } from './entry-applier.js';
+import type { AnyCommand } from '../commands/command-types.js';
+import { EntryApplier, type OnInvalid } from './entry-applier.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
 import { SETUP_COMMANDS, setupCommands, type StoreSetup } from './setup.js';
-import type { Commands, Fsm } from './types.js';
+import type { Commands } from '../commands/command-types.js';
+import type { Fsm } from './types.js';
 
 /** Options of a state machine: those of a store, and commands. */
 export interface FsmOptions<
@@ -50,7 +52,8 @@ export interface FsmOptions<
  * ```ts
  * import * as t from 'io-ts';
  * import { table } from 'memoir';
- * import { commandOn, createFsm, Rejection } from 'memoir/fsm';
+ * import { commandOn, Rejection } from 'memoir/commands';
+ * import { createFsm } from 'memoir/fsm';
  *
  * const tables = { tasks: table(t.strict({ id: t.string, done: t.boolean }), { primaryKey: 'id' }) };
  * const command = commandOn(tables);

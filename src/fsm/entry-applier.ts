@@ -6,12 +6,11 @@ import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';
 import { CommandInputCoder } from './command-input.js';
-import { rejectionReason } from './rejection.js';
-import { idOfCall, metaOfCall, refusalAfter, runOnce, type Call, type CallResult } from './run-once.js';
+import { rejectionReason } from '../commands/rejection.js';
+import { idOfCall, metaOfCall, refusalAfter, runOnce, type Call, type CallResult } from '../commands/run-once.js';
 import { SETUP_COMMANDS, type StoreSetup } from './setup.js';
-import type { Answer, Command, Entry, EntryInfo } from './types.js';
-
-export type AnyCommand = Command<Tables, never, unknown>;
+import type { AnyCommand, EntryInfo } from '../commands/command-types.js';
+import type { Answer, Entry } from './types.js';
 
 export type OnInvalid = 'halt' | 'skip';
 

@@ -4,7 +4,7 @@ import { clock } from './clock.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
 import { INSPECT, readOnlyStore } from './read-only-store.js';
-import type { Call } from './run-once.js';
+import type { Call } from '../commands/run-once.js';
 import { pendingSetup, type StoreSetup } from './setup.js';
 import type { Answer, Entry, FsmSnapshot, Watched, WaitOptions, WatchOptions } from './types.js';
 import { watch, type View } from './watch.js';

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
 import type { Codec, Tables, Transaction } from '../entries/index.js';
-import type { Command } from './types.js';
+import type { Command } from '../commands/command-types.js';
 
 const Settings = t.strict({ streams: t.readonlyArray(t.string), limits: t.record(t.string, t.Int) });
 

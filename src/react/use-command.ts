@@ -2,7 +2,7 @@ import { useCallback, useInsertionEffect, useRef, useState } from 'react';
 
 import type { Client } from '../entries/client.js';
 import type { Tables } from '../entries/core.js';
-import type { AnswerOf, InputOf } from '../entries/fsm.js';
+import type { AnswerOf, InputOf } from '../entries/commands.js';
 
 /** What `useCommand` returns. */
 export interface CommandState<I extends readonly unknown[], A> {

@@ -1,4 +1,5 @@
-import type { Answer, Commands } from '../fsm/types.js';
+import type { Commands } from '../commands/command-types.js';
+import type { Answer } from '../fsm/types.js';
 import type { EventSchemas, NoEvents, Tables } from '../entries/index.js';
 import type { User } from '../protocol/caller.js';
 import type { AccessOptions } from './access/access-options.js';

@@ -31,7 +31,7 @@ export interface ServerHandler {
  * ```ts
  * import * as t from 'io-ts';
  * import { createStore, table } from 'memoir';
- * import { commandOn } from 'memoir/fsm';
+ * import { commandOn } from 'memoir/commands';
  * import { serve, sessionTables } from 'memoir/server';
  *
  * const tables = { notes: table(t.strict({ id: t.string, by: t.string }), { primaryKey: 'id' }) };

@@ -1,4 +1,5 @@
-import type { Commands, Entry, Fsm } from '../entries/fsm.js';
+import type { Commands } from '../entries/commands.js';
+import type { Entry, Fsm } from '../entries/fsm.js';
 import { COMPACT } from '../fsm/read-only-store.js';
 import { MemoirError, type Tables } from '../entries/index.js';
 import { withShiftedClock } from './shifted-clock.js';

@@ -1,6 +1,7 @@
 import type fastCheck from 'fast-check';
 import type { Arbitrary, ArrayConstraints, Parameters } from 'fast-check';
-import type { Commands, Fsm, InputOf } from '../entries/fsm.js';
+import type { Commands, InputOf } from '../entries/commands.js';
+import type { Fsm } from '../entries/fsm.js';
 import { MemoirError, type EventSchemas, type NoEvents, type Tables } from '../entries/index.js';
 import { FsmChecks, type CommandLog, type AnyFsm } from './fsm-checks.js';
 import type { OtherProcess } from './other-process.js';
@@ -44,7 +45,8 @@ export interface Check {
  * import fc from 'fast-check';
  * import * as t from 'io-ts';
  * import { table } from 'memoir';
- * import { commandOn, createFsm } from 'memoir/fsm';
+ * import { commandOn } from 'memoir/commands';
+ * import { createFsm } from 'memoir/fsm';
  * import { fsmContract } from 'memoir/testing';
  *
  * const tables = { tasks: table(t.strict({ id: t.string, n: t.Int }), { primaryKey: 'id' }) };

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { commandOn } from '../../src/entries/fsm.js';
+import { commandOn } from '../../src/entries/commands.js';
 import { table } from '../../src/entries/index.js';
 import { IndexedDb } from '../../src/platform/indexed-db.js';
 import { queryOn } from '../../src/entries/query.js';

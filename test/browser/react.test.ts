@@ -7,7 +7,7 @@ import { renderToReadableStream, renderToString } from 'react-dom/server';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore, table, type View as Db } from '../../src/entries/core.js';
-import type { Rejection } from '../../src/entries/fsm.js';
+import type { Rejection } from '../../src/entries/commands.js';
 import { openStore } from '../../src/entries/index.js';
 import { indexedDbLog } from '../../src/entries/log-indexeddb.js';
 import { param, queryOn } from '../../src/entries/query.js';

@@ -17,7 +17,8 @@ import {
   type View,
   type ViewOf,
 } from 'memoir';
-import { commandOn, createFsm } from 'memoir/fsm';
+import { commandOn } from 'memoir/commands';
+import { createFsm } from 'memoir/fsm';
 
 const tables = { orders: table(t.strict({ id: t.string, cents: t.number }), { primaryKey: 'id' }) };
 const events = { Refunded: t.strict({ id: t.string }) };

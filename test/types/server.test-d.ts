@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { commandOn, type EntryInfo } from 'memoir/fsm';
+import { commandOn, type EntryInfo } from 'memoir/commands';
 import { serve } from 'memoir/server';
 import { table, type DurableStore, type Replica, type SharedStore } from 'memoir';
 import { expectTypeOf, it } from 'vitest';

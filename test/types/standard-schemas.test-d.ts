@@ -7,7 +7,8 @@ import * as z from 'zod';
 import { createStore, event, table, valueCoder, valueProjection } from 'memoir';
 import type { Codec, Emitter, Events, FactOf, KeyOf, RowOf, Store, Table, TypeOf, ValueCoder } from 'memoir';
 import type { TableWriter, WithIndex } from 'memoir';
-import { commandOn, createFsm } from 'memoir/fsm';
+import { commandOn } from 'memoir/commands';
+import { createFsm } from 'memoir/fsm';
 
 import { itemOf, schemas, userSchemas } from '../support/codecs/schema-libraries.js';
 

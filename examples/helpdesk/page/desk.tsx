@@ -1,4 +1,4 @@
-import { Rejection } from 'memoir/fsm';
+import { Rejection } from 'memoir/commands';
 import { useCommand, useLive, useStatus } from 'memoir/react';
 import { useEffect, useState } from 'react';
 

@@ -1,4 +1,4 @@
-import type { AnyCommand } from '../../fsm/entry-applier.js';
+import type { AnyCommand } from '../../commands/command-types.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../fsm/replicated-fsm.js';
 import type { CommandOutcome, CommandsResponse } from '../../protocol/commands.js';
 import { SESSIONS } from '../../protocol/session-table-names.js';

@@ -1,4 +1,4 @@
-import { expiredRefusal, refusalOf, type Call } from '../../fsm/run-once.js';
+import { expiredRefusal, refusalOf, type Call } from '../../commands/run-once.js';
 import { MemoirError } from '../../entries/index.js';
 import type { User } from '../../protocol/caller.js';
 import type { Refusal, WireCommand } from '../../protocol/commands.js';

@@ -1,4 +1,4 @@
-import type { Call, CallResult } from '../../fsm/run-once.js';
+import type { Call, CallResult } from '../../commands/run-once.js';
 import type { Position } from '../../entries/index.js';
 import type { ServedCommand } from './served-command.js';
 

@@ -1,4 +1,4 @@
-import type { AnyCommand } from '../../fsm/entry-applier.js';
+import type { AnyCommand } from '../../commands/command-types.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
 import type { WireCommand } from '../../protocol/commands.js';
 import { digestOfInput } from '../../protocol/definitions.js';
@@ -21,7 +21,7 @@ export class ServedCommand {
     readonly definition: AnyCommand,
   ) {
     if (typeof (definition as Partial<AnyCommand> | undefined)?.handler !== 'function')
-      throw invalidOption(`commands.${name}`, 'must be defined with commandOn of memoir/fsm');
+      throw invalidOption(`commands.${name}`, 'must be defined with commandOn of memoir/commands');
     const { version = 1, upcasts = {} } = definition.options;
     if (!Number.isSafeInteger(version) || version < 1)
       throw invalidOption(`commands.${name}.version`, `must be a whole number from 1, got ${version}`);

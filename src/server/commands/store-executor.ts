@@ -1,5 +1,5 @@
-import { Rejection } from '../../fsm/rejection.js';
-import { idOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../fsm/run-once.js';
+import { Rejection } from '../../commands/rejection.js';
+import { idOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../commands/run-once.js';
 import { MemoirError } from '../../entries/index.js';
 import type { ErrorCode, Meta, Tables, Transaction } from '../../entries/index.js';
 import { callInfo } from '../../protocol/caller.js';

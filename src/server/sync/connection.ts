@@ -1,4 +1,4 @@
-import { appliedSequence } from '../../fsm/session-tables.js';
+import { appliedSequence } from '../../commands/session-tables.js';
 import type { SyncStart } from '../../protocol/sync.js';
 import { toWire } from '../../protocol/wire-values.js';
 import { limitExceeded } from '../http/problems.js';

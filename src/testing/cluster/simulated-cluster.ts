@@ -57,7 +57,8 @@ interface Server {
  * ```ts
  * import * as t from 'io-ts';
  * import { table } from 'memoir';
- * import { commandOn, createFsm } from 'memoir/fsm';
+ * import { commandOn } from 'memoir/commands';
+ * import { createFsm } from 'memoir/fsm';
  * import { simulateCluster } from 'memoir/testing';
  *
  * const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
@@ -275,7 +276,8 @@ export class SimulatedCluster<M extends StateMachine> {
  * ```ts
  * import * as t from 'io-ts';
  * import { table } from 'memoir';
- * import { commandOn, createFsm } from 'memoir/fsm';
+ * import { commandOn } from 'memoir/commands';
+ * import { createFsm } from 'memoir/fsm';
  * import { simulateCluster } from 'memoir/testing';
  *
  * const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };

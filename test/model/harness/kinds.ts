@@ -1,7 +1,8 @@
 // The kinds of store. Each has one that the program writes to, and one that it reads from; in some they are the same.
 import * as t from 'io-ts';
 
-import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { createStore, openReplica, openStore, readSnapshot } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { sharedLog } from '../../../src/entries/log-shared.js';

@@ -2,7 +2,7 @@
 import * as t from 'io-ts';
 
 import { table, type Transaction } from '../../../src/entries/core.js';
-import { commandOn, Rejection } from '../../../src/entries/fsm.js';
+import { commandOn, Rejection } from '../../../src/entries/commands.js';
 import { queryOn } from '../../../src/entries/query.js';
 
 const teams = table(t.strict({ id: t.string }), { primaryKey: 'id' });

@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import { commandOn, Rejection } from '../../../src/entries/fsm.js';
+import { commandOn, Rejection } from '../../../src/entries/commands.js';
 import { createStore, table } from '../../../src/entries/index.js';
 import {
   serve,

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { onTestFinished } from 'vitest';
 
-import { commandOn } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
 import { createStore, table } from '../../../src/entries/index.js';
 import { fromWire, toWire } from '../../../src/protocol/wire-values.js';
 import { serve, sessionTables, type ServerHandler } from '../../../src/entries/server.js';

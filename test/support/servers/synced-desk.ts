@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import { onTestFinished } from 'vitest';
 
 import { connect, type Synced } from '../../../src/entries/client.js';
-import { commandOn, Rejection } from '../../../src/entries/fsm.js';
+import { commandOn, Rejection } from '../../../src/entries/commands.js';
 import { createStore, table } from '../../../src/entries/index.js';
 import { queryOn } from '../../../src/entries/query.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';

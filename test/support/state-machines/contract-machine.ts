@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 
 import { table } from '../../../src/entries/index.js';
-import { commandOn, createFsm, Rejection } from '../../../src/entries/fsm.js';
+import { commandOn, Rejection } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 
 const tables = {
   things: table(t.strict({ id: t.string, n: t.Int, at: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } }),

@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 
 import { table } from '../../../src/entries/index.js';
-import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import {
   linearizable,
   simulateCluster,

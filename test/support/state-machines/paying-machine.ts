@@ -1,13 +1,7 @@
 import * as t from 'io-ts';
 
-import {
-  commandOn,
-  createFsm,
-  Rejection,
-  type Answer,
-  type Entry,
-  type StateMachine,
-} from '../../../src/entries/fsm.js';
+import { commandOn, Rejection } from '../../../src/entries/commands.js';
+import { createFsm, type Answer, type Entry, type StateMachine } from '../../../src/entries/fsm.js';
 import { decideOn, decider, table, type FactOf } from '../../../src/entries/index.js';
 import { concat } from '../async/async-iterables.js';
 

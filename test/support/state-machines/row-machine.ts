@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 
 import { table, type Projection, type Tables } from '../../../src/entries/index.js';
-import { commandOn, createFsm, type FsmOptions, type FsmSnapshot } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm, type FsmOptions, type FsmSnapshot } from '../../../src/entries/fsm.js';
 import { concat } from '../async/async-iterables.js';
 
 const Row = t.strict({ id: t.string, n: t.number });

@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 
 import { table } from '../../../src/entries/index.js';
-import { commandOn, createFsm, Rejection, type Entry } from '../../../src/entries/fsm.js';
+import { commandOn, Rejection } from '../../../src/entries/commands.js';
+import { createFsm, type Entry } from '../../../src/entries/fsm.js';
 
 const Task = t.strict({ id: t.string, done: t.boolean, at: t.number });
 export const tables = { tasks: table(Task, { primaryKey: 'id', indexes: { byDone: ['done'] } }) };

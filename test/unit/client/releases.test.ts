@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { commandOn } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
 import { table, type Tables } from '../../../src/entries/index.js';
 import { queryOn } from '../../../src/entries/query.js';
 import { deploy, openTab, withoutDefinitions } from '../../support/servers/deployments.js';

@@ -4,7 +4,7 @@ import { z } from 'zod';
 
 import { connect, type Client } from '../../../src/entries/client.js';
 import { groupBy, sum } from '../../../src/entries/folds.js';
-import { commandOn } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
 import { createStore, table, type Tables, type View } from '../../../src/entries/index.js';
 import { queryOn, type Query } from '../../../src/entries/query.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';

@@ -2,7 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it, vi } from 'vitest';
 
 import { ByteWriter } from '../../../src/codecs/bytes/byte-writer.js';
-import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { table, type ReadableStore } from '../../../src/entries/index.js';
 import {
   payingMachine,

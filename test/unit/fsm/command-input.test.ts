@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 
 import { json, MemoirError, table } from '../../../src/entries/index.js';
 import { avro } from '../../../src/entries/avro.js';
-import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { bytesOf, command, tables } from '../../support/state-machines/row-machine.js';
 import { withCode } from '../../support/assertions/thrown-errors.js';
 

@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { machine } from '../../support/state-machines/row-machine.js';
 import { command, entryOf, Id, tables, taskMachine } from '../../support/state-machines/task-machine.js';
 import { withCode } from '../../support/assertions/thrown-errors.js';

@@ -2,7 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { table } from '../../../src/entries/index.js';
-import { commandOn, createFsm, Rejection } from '../../../src/entries/fsm.js';
+import { commandOn, Rejection } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { errorOf } from '../../support/assertions/thrown-errors.js';
 
 const Lock = t.strict({ name: t.string, until: t.number });

@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { event, table, type Quota } from '../../../src/entries/index.js';
 import {
   applyOn,

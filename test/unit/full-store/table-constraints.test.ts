@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { createStore, openStore, projection, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 

@@ -2,7 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, effects, table, type StoreOptions } from '../../../src/entries/index.js';
-import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { metrics, type MeasuredStore } from '../../../src/entries/metrics.js';
 import { parsePrometheus } from '../../support/assertions/prometheus-parser.js';
 

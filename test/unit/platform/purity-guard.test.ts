@@ -3,7 +3,8 @@ import * as t from 'io-ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { createStore, decider, projection, purely, table } from '../../../src/entries/index.js';
-import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { specificationOf } from '../../../src/entries/testing.js';
 
 const impureError = (used: string) =>

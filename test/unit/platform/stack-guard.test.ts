@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { createStore, isStackFull, table, type MemoirError } from '../../../src/entries/index.js';
 import { nearStackLimit } from '../../support/assertions/stack-limit.js';
 

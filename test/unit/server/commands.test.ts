@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
-import { Rejection } from '../../../src/entries/fsm.js';
-import { appliedSequence } from '../../../src/fsm/session-tables.js';
+import { Rejection } from '../../../src/entries/commands.js';
+import { appliedSequence } from '../../../src/commands/session-tables.js';
 import { add, bankCommands, command, open, queue, results, servedBank } from '../../support/servers/served-bank.js';
 
 const DAY = 86_400_000;

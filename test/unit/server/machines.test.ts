@@ -5,7 +5,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
 import { avro } from '../../../src/entries/avro.js';
-import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { clock } from '../../../src/fsm/clock.js';
 import { serve } from '../../../src/entries/server.js';
 import { createBank, proposeEntries } from '../../golden/entries.js';

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 
-import { commandOn } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
 import { decideOn, decider, projection } from '../../../src/entries/index.js';
 import { sharedLog } from '../../../src/entries/log-shared.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';

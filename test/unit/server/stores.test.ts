@@ -6,7 +6,7 @@ import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { avro } from '../../../src/entries/avro.js';
-import { commandOn, Rejection } from '../../../src/entries/fsm.js';
+import { commandOn, Rejection } from '../../../src/entries/commands.js';
 import { json, openStore, table, undoStacks } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { sharedLog } from '../../../src/log/blocks/shared-log.js';

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { commandOn, createFsm } from '../../../src/entries/fsm.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { bytes, createStore, date, openStore, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';

@@ -8,7 +8,8 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { openReplica, projection, table } from '../../../../src/entries/index.js';
-import { commandOn, createFsm, Rejection } from '../../../../src/entries/fsm.js';
+import { commandOn, Rejection } from '../../../../src/entries/commands.js';
+import { createFsm } from '../../../../src/entries/fsm.js';
 import { runs } from '../../../support/setup/runs.js';
 
 const Account = t.strict({ id: t.string, cents: t.number });

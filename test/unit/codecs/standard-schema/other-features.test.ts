@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { count, groupBy, join, max, sum, topN, window } from '../../../../src/entries/folds.js';
-import { commandOn, createFsm } from '../../../../src/entries/fsm.js';
+import { commandOn } from '../../../../src/entries/commands.js';
+import { createFsm } from '../../../../src/entries/fsm.js';
 import {
   createStore,
   effects,

@@ -8,7 +8,8 @@ import {
   type AsyncTransactOptions,
   type StoreOptions,
 } from '../../../../src/entries/index.js';
-import { createFsm, commandOn } from '../../../../src/entries/fsm.js';
+import { commandOn } from '../../../../src/entries/commands.js';
+import { createFsm } from '../../../../src/entries/fsm.js';
 import { errors } from '../../../support/stores/durable-items.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 

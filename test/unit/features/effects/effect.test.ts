@@ -2,7 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, effects, table } from '../../../../src/entries/index.js';
-import { createFsm, commandOn } from '../../../../src/entries/fsm.js';
+import { commandOn } from '../../../../src/entries/commands.js';
+import { createFsm } from '../../../../src/entries/fsm.js';
 import { events, mailsTo, tables } from '../../../support/effects/mail-effects.js';
 
 const on = { Opened: () => undefined };

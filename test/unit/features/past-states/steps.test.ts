@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { commandOn, createFsm } from '../../../../src/entries/fsm.js';
+import { commandOn } from '../../../../src/entries/commands.js';
+import { createFsm } from '../../../../src/entries/fsm.js';
 import { createStore, openReplica, openStore, projection, readSnapshot, table } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { batchesRead, fill, filled, numbers, open, wanted } from '../../../support/stores/history-window.js';

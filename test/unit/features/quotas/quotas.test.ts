@@ -2,7 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, openStore, projection, readSnapshot, table } from '../../../../src/entries/index.js';
-import { createFsm, commandOn } from '../../../../src/entries/fsm.js';
+import { commandOn } from '../../../../src/entries/commands.js';
+import { createFsm } from '../../../../src/entries/fsm.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 

@@ -2,7 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, openReplica, table, upgrade, type Upgrade } from '../../../../src/entries/index.js';
-import { commandOn, createFsm } from '../../../../src/entries/fsm.js';
+import { commandOn } from '../../../../src/entries/commands.js';
+import { createFsm } from '../../../../src/entries/fsm.js';
 
 const customers = table(t.strict({ id: t.string }), { primaryKey: 'id' });
 const others = table(t.strict({ id: t.string }), { primaryKey: 'id' });

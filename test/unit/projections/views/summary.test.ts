@@ -4,7 +4,8 @@ import * as t from 'io-ts';
 import { describe, expect, it, vi } from 'vitest';
 
 import { count, groupBy } from '../../../../src/entries/folds.js';
-import { commandOn, createFsm } from '../../../../src/entries/fsm.js';
+import { commandOn } from '../../../../src/entries/commands.js';
+import { createFsm } from '../../../../src/entries/fsm.js';
 import { createStore, date, openReplica, openStore, table } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 

@@ -9,7 +9,8 @@ import {
   table,
   valueProjection,
 } from '../../../../../src/entries/index.js';
-import { commandOn, createFsm } from '../../../../../src/entries/fsm.js';
+import { commandOn } from '../../../../../src/entries/commands.js';
+import { createFsm } from '../../../../../src/entries/fsm.js';
 import { base, debts, events, orders, paid, totals } from '../../../../support/stores/order-projections.js';
 import { MemoryMedium } from '../../../../support/logs/memory-byte-log.js';
 

@@ -5,7 +5,7 @@ import { MemoirError, messageOf } from '../entries/index.js';
  *
  * @example
  * ```ts
- * import { Rejection } from 'memoir/fsm';
+ * import { Rejection } from 'memoir/commands';
  *
  * const rejection = new Rejection('TaskDone', 'the task is already done', { task: 't1' });
  * console.log(rejection.code, rejection.data); // TaskDone { task: 't1' }

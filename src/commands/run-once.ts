@@ -5,7 +5,7 @@ import type { Refusal } from '../protocol/commands.js';
 import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../protocol/session-table-names.js';
 import { Rejection, rejectionReason } from './rejection.js';
 import type { SessionTables, StoredOutcome } from './session-tables.js';
-import type { CallAnswer } from './types.js';
+import type { CallAnswer } from './command-types.js';
 
 interface AnyCall {
   readonly user: User;

@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createFsm, Rejection } from '../../../src/entries/fsm.js';
+import { Rejection } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
 import { MemoirError } from '../../../src/entries/index.js';
 import { command, tables } from '../../support/state-machines/row-machine.js';
 

@@ -2,7 +2,7 @@ import { MemoirError, outputCodec } from '../entries/index.js';
 import type { Codec, EventSchemas, NoEvents, Schema, StandardSchema, Tables, TypeOf } from '../entries/index.js';
 import type { User } from '../protocol/caller.js';
 import { Rejection } from './rejection.js';
-import type { CallInfo, Command, CommandOptions, EntryInfo, Handler } from './types.js';
+import type { CallInfo, Command, CommandOptions, EntryInfo, Handler } from './command-types.js';
 
 /**
  * Defines a command from the codec of its input and a handler. The handler must be deterministic: it may depend only on
@@ -45,7 +45,8 @@ export interface DefineCommands<S extends Tables, E extends EventSchemas = NoEve
  * ```ts
  * import * as t from 'io-ts';
  * import { table } from 'memoir';
- * import { commandOn, createFsm } from 'memoir/fsm';
+ * import { commandOn } from 'memoir/commands';
+ * import { createFsm } from 'memoir/fsm';
  *
  * const tables = { counters: table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' }) };
  * const command = commandOn(tables);

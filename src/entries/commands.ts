@@ -1,0 +1,14 @@
+export type {
+  AnswerOf,
+  CallInfo,
+  Command,
+  CommandOptions,
+  Commands,
+  EntryInfo,
+  Handler,
+  InputOf,
+  Upcast,
+} from '../commands/command-types.js';
+export { commandOn, type DefineCommand, type DefineCommands } from '../commands/define-command.js';
+export { Rejection } from '../commands/rejection.js';
+export type { Caller, User } from '../protocol/caller.js';
