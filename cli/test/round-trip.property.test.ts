@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import * as t from 'io-ts';
-import { createStore, describeSchema, equalPlain, MemoirError, table } from 'memoir';
+import { createStore, describeSchema, MemoirError, table } from 'memoir';
+import { equalPlain } from 'memoir/internal';
 import { expect, it } from 'vitest';
 
 import { fromPairs, NAMES, rows, samples, type Sample } from '../../test/support/codecs/random-codecs.js';

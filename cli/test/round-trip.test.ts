@@ -2,7 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import fc from 'fast-check';
-import { equalPlain, openStore } from 'memoir';
+import { openStore } from 'memoir';
+import { equalPlain } from 'memoir/internal';
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 

@@ -1,7 +1,8 @@
 import { createStore, type CoreStore, type CoreStoreOptions, type Tables } from '../entries/core.js';
 import { mirrorTable } from '../protocol/mirror-table.js';
 import type { SyncStart } from '../protocol/sync.js';
-import { idOfAll, type QueryData } from '../entries/query.js';
+import { idOfAll } from '../entries/internal.js';
+import type { QueryData } from '../entries/query.js';
 import { runLocally, type LocalTable, type Row } from './local-transaction.js';
 
 /** A row as the server has it. */

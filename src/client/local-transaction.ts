@@ -1,4 +1,4 @@
-import { equalPlain } from '../entries/core.js';
+import { equalPlain } from '../entries/internal.js';
 import type { MirrorTable } from '../protocol/mirror-table.js';
 import type { QueryData } from '../entries/query.js';
 

@@ -1,4 +1,5 @@
-import { equalPlain, type CoreStore, type CoreStoreOptions, type Tables } from '../entries/core.js';
+import type { CoreStore, CoreStoreOptions, Tables } from '../entries/core.js';
+import { equalPlain } from '../entries/internal.js';
 import type { CommandQueue, QueuedCommand } from './command-queue.js';
 import { LocalStore, type ServerRows } from './local-store.js';
 import { includes, queriesWithRows, type ServerState } from './server-state.js';

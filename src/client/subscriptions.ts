@@ -1,6 +1,7 @@
 import { BehaviorSubject, Observable, type Subscription } from 'rxjs';
 
-import { equalPlain, type CoreStore, type Tables } from '../entries/core.js';
+import type { CoreStore, Tables } from '../entries/core.js';
+import { equalPlain } from '../entries/internal.js';
 import type { Query } from '../entries/query.js';
 import type { Synced } from './client-types.js';
 import type { ServerState, Subscribed } from './server-state.js';

@@ -1,4 +1,5 @@
-import { MemoirError, outputCodec } from '../entries/index.js';
+import { MemoirError } from '../entries/index.js';
+import { outputCodec } from '../entries/internal.js';
 import type { Codec, EventSchemas, NoEvents, Schema, StandardSchema, Tables, TypeOf } from '../entries/index.js';
 import type { User } from '../protocol/caller.js';
 import { Rejection } from './rejection.js';

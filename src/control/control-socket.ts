@@ -4,7 +4,8 @@ import type { Socket } from 'node:net';
 import { basename, join, resolve } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 
-import { equalPlain, MemoirError, messageOf } from '../entries/index.js';
+import { MemoirError, messageOf } from '../entries/index.js';
+import { equalPlain } from '../entries/internal.js';
 import { socketPath, type ControlAnswer, type ControlRequest, type KeyedRow, type Reply } from './messages.js';
 
 /** A store with a durable log, from `openStore`. */

@@ -2,7 +2,6 @@ export { MemoirError, type ErrorCode, type ErrorFields } from '../platform/error
 export type { Abort } from '../platform/abort.js';
 export type { Codec, TypeOf } from '../codecs/values/codec.js';
 export { bytes, date } from '../codecs/values/date-and-bytes.js';
-export { equalPlain } from '../codecs/values/equality.js';
 export { compareKeys, type Key, type KeyPart } from '../codecs/keys/key.js';
 export { withShape } from '../codecs/standard-schema/output-codec.js';
 export type { StandardSchema } from '../codecs/standard-schema/standard-schema.js';
@@ -42,3 +41,8 @@ export { createStore, type CoreStoreOptions } from '../store/core-store.js';
 export type { Strict } from '../store/store-options.js';
 export type { CoreReadableStore, CoreStore, HistoryRange, RowChange, ViewOf } from '../store/store-types.js';
 export type { FollowOptions, StreamOptions, WithMarkers } from '../store/stream-options.js';
+
+export {
+  /** @deprecated Only memoir needs it: see `memoir/internal`. */
+  equalPlain,
+} from '../codecs/values/equality.js';

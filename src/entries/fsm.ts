@@ -4,7 +4,6 @@ export { createFsm, type FsmOptions } from '../fsm/create-fsm.js';
 export type { OnInvalid } from '../fsm/entry-applier.js';
 export type {
   Answer,
-  Driven,
   Entry,
   Fsm,
   FsmSnapshot,
@@ -52,3 +51,7 @@ export type {
   /** @deprecated Import it from `memoir/commands`. */
   User,
 } from '../protocol/caller.js';
+export type {
+  /** @deprecated Renamed to `StateMachine`. */
+  StateMachine as Driven,
+} from '../fsm/types.js';

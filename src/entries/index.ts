@@ -13,7 +13,7 @@ export type {
   Events as EventSchemas,
   NoEvents,
 } from '../codecs/definitions/event-types.js';
-export { outputCodec, withShape } from '../codecs/standard-schema/output-codec.js';
+export { withShape } from '../codecs/standard-schema/output-codec.js';
 export type { StandardSchema } from '../codecs/standard-schema/standard-schema.js';
 export type { Schema, WrittenOf } from '../codecs/standard-schema/standard-types.js';
 export type { IndexKind } from '../codecs/definitions/index-definition.js';
@@ -40,29 +40,9 @@ export type {
   TableOptions,
   Tables,
 } from '../codecs/definitions/table-types.js';
-export { equalPlain } from '../codecs/values/equality.js';
 export { valueCoder, type ValueCoder } from '../codecs/schema/value-coder.js';
 export type { Batch, Change, ChangeKind, Meta } from '../log/batch.js';
-export type {
-  ConsumerPosition,
-  ConsumerStatus,
-  ByteLog,
-  Entry,
-  FollowedLog,
-  LogCaps,
-  LogChange,
-  LogPlan,
-  LogRewrite,
-  LogStart,
-  ReadableLog,
-  ReadableShelf,
-  ReadableSnapshotStore,
-  RewrittenFiles,
-  Shelf,
-  SnapshotEvery,
-  SnapshotStore,
-  WrittenSchema,
-} from '../log/byte-log.js';
+export type { ConsumerPosition, ConsumerStatus, LogPlan, SnapshotEvery } from '../log/byte-log.js';
 export type { Consumption } from '../features/consumers/consumer.js';
 export type { Marker } from '../log/streams/cursor.js';
 export type { EventStream, StreamEvent, StreamRange } from '../log/event-stream-types.js';
@@ -173,3 +153,42 @@ export type { Limits } from '../txn/writes/write-context.js';
 export type { Strict } from '../store/store-options.js';
 export type { HistoryRange, RowChange, ViewOf } from '../store/store-types.js';
 export type { Coalesced, Consumed, ConsumeOptions } from '../features/consumers/consumer-types.js';
+
+export {
+  /** @deprecated Only memoir needs it: see `memoir/internal`. */
+  outputCodec,
+} from '../codecs/standard-schema/output-codec.js';
+export {
+  /** @deprecated Only memoir needs it: see `memoir/internal`. */
+  equalPlain,
+} from '../codecs/values/equality.js';
+export type {
+  /** @deprecated Import it from `memoir/log`. */
+  ByteLog,
+  /** @deprecated Import it from `memoir/log`. */
+  FollowedLog,
+  /** @deprecated Import it from `memoir/log`. */
+  LogCaps,
+  /** @deprecated Import it from `memoir/log`. */
+  LogChange,
+  /** @deprecated Import it from `memoir/log`. */
+  LogRewrite,
+  /** @deprecated Import it from `memoir/log`. */
+  LogStart,
+  /** @deprecated Import it from `memoir/log`. */
+  ReadableLog,
+  /** @deprecated Import it from `memoir/log`. */
+  ReadableSnapshotStore,
+  /** @deprecated Import it from `memoir/log`. */
+  RewrittenFiles,
+  /** @deprecated Import it from `memoir/log`. */
+  SnapshotStore,
+  /** @deprecated Import it from `memoir/log`. */
+  WrittenSchema,
+  /** @deprecated Use `LogEntry` of `memoir/log`. */
+  LogEntry as Entry,
+  /** @deprecated Use `ReadableSnapshotStore` of `memoir/log`. */
+  ReadableSnapshotStore as ReadableShelf,
+  /** @deprecated Use `SnapshotStore` of `memoir/log`. */
+  SnapshotStore as Shelf,
+} from '../log/byte-log.js';

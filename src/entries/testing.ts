@@ -22,6 +22,11 @@ export {
   type ClusterOptions,
   type SimulatedCluster,
 } from '../testing/cluster/simulated-cluster.js';
-export type { Driven, StateMachine } from '../fsm/types.js';
+export type { StateMachine } from '../fsm/types.js';
 export type { NetworkFaults } from '../testing/cluster/network.js';
 export type { BrokenRule } from '../testing/cluster/node-parts.js';
+
+export type {
+  /** @deprecated Renamed to `StateMachine`. */
+  StateMachine as Driven,
+} from '../fsm/types.js';

@@ -1,4 +1,5 @@
-import { equalPlain, MemoirError, type ReadableStore, type Tables } from '../entries/index.js';
+import { MemoirError, type ReadableStore, type Tables } from '../entries/index.js';
+import { equalPlain } from '../entries/internal.js';
 import type { Commands } from '../commands/command-types.js';
 import type { Fsm } from './types.js';
 

@@ -1,4 +1,5 @@
-import { equalPlain, isStackFull, MemoirError, purely, messageOf } from '../entries/index.js';
+import { isStackFull, MemoirError, purely, messageOf } from '../entries/index.js';
+import { equalPlain } from '../entries/internal.js';
 import type { Batch, ByteCodec, Meta, Store, Tables, Transaction } from '../entries/index.js';
 import { callInfo } from '../protocol/caller.js';
 import { SESSIONS } from '../protocol/session-table-names.js';

@@ -81,9 +81,6 @@ export interface StateMachine {
   close(): void;
 }
 
-/** The former name of {@link StateMachine}. @deprecated Use `StateMachine`. */
-export type Driven = StateMachine;
-
 /** A deterministic state machine for a replicated log: nodes that apply the same entries have the same state. */
 export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends EventSchemas = NoEvents> extends Disposable {
   /** The read-only store: views, indexes, live queries, streams and history. */

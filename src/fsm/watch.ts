@@ -1,6 +1,7 @@
 import { Subscription } from 'rxjs';
 
-import { equalPlain, MemoirError, type ReadableStore, type Tables } from '../entries/index.js';
+import { MemoirError, type ReadableStore, type Tables } from '../entries/index.js';
+import { equalPlain } from '../entries/internal.js';
 import type { Watched } from './types.js';
 
 export type View = ReturnType<ReadableStore<Tables>['now']>;

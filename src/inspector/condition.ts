@@ -1,4 +1,4 @@
-import { parseWhere, type Condition } from './where.js';
+import { parseWhere, type RowTest } from './where.js';
 
 /** A single word, or text in quotes. */
 const SEARCH = /^\s*(?:'([^']*)'|"([^"]*)"|([^\s=<>!()'"]+))\s*$/;
@@ -12,7 +12,7 @@ const ITEMS_MAX = 100;
  *
  * @param zone the time zone of the user, such as `Europe/Berlin`, for times without one
  */
-export function conditionOf(text: string, zone = 'UTC'): Condition {
+export function conditionOf(text: string, zone = 'UTC'): RowTest {
   const found = SEARCH.exec(text);
   if (found === null) return parseWhere(text, { timeOf: (time) => timeIn(zone, time) });
   const wanted = found[1] ?? found[2] ?? found[3]!;

@@ -6,7 +6,7 @@ import { MemoirError } from '../entries/index.js';
 import type { InspectorHandler } from './inspector.js';
 
 /** Options of `serveInspector`. */
-export interface ServeOptions {
+export interface InspectorServerOptions {
   /** The port on 127.0.0.1. Default: any free one. Each worker of `node:cluster` needs its own. */
   readonly port?: number;
 }
@@ -25,7 +25,7 @@ const HOSTS = /^(127\.0\.0\.1|localhost)(:\d+)?$/i;
  * Serves an inspector on 127.0.0.1, to those who have the URL with its token.
  *
  * @param handler the result of `inspector`
- * @param options the port; see {@link ServeOptions}
+ * @param options the port; see {@link InspectorServerOptions}
  * @returns the URL to open, and `close`
  * @throws (rejects) `OptionInvalid`; the error of the system if the port is in use
  *
@@ -41,7 +41,10 @@ const HOSTS = /^(127\.0\.0\.1|localhost)(:\d+)?$/i;
  * console.log(page.url.startsWith('http://127.0.0.1:')); // true
  * ```
  */
-export async function serveInspector(handler: InspectorHandler, options: ServeOptions = {}): Promise<InspectorServer> {
+export async function serveInspector(
+  handler: InspectorHandler,
+  options: InspectorServerOptions = {},
+): Promise<InspectorServer> {
   const { port: wanted = 0 } = options;
   if (!Number.isInteger(wanted) || wanted < 0 || wanted > 65_535)
     throw new MemoirError('OptionInvalid', `port must be a whole number from 0 to 65535, got ${wanted}`);

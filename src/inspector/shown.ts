@@ -1,6 +1,7 @@
 import { Buffer } from 'node:buffer';
 
-import { decodeKey, encodeKey, equalPlain, type Key } from '../entries/index.js';
+import { decodeKey, encodeKey, type Key } from '../entries/index.js';
+import { equalPlain } from '../entries/internal.js';
 import type { Fields, FieldChange, Shown, ShownChange } from './answers.js';
 import type { AnyChange, Row } from './source.js';
 

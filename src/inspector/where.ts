@@ -1,12 +1,12 @@
 import { MemoirError } from '../entries/index.js';
-import type { Condition as QueryCondition } from '../query/checked-query.js';
+import type { Condition } from '../query/checked-query.js';
 import { compileCondition } from '../query/engine/condition.js';
 import { comparison, onField, OPERATORS } from './where-comparison.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
 /** Whether a row fulfils a condition. @throws `OptionInvalid` if a value cannot be compared with the one in the text */
-export type Condition = (row: Row) => boolean;
+export type RowTest = (row: Row) => boolean;
 
 /** Options of `parseWhere`. */
 export interface WhereOptions {
@@ -44,7 +44,7 @@ const TOKEN = /\s*(?:'((?:[^']|'')*)'|"((?:[^"]|"")*)"|(!=|<=|>=|[=<>()])|([^\s=
  * console.log(isUrgent({ priority: 7, done: false })); // true
  * ```
  */
-export function parseWhere(text: string, options: WhereOptions = {}): Condition {
+export function parseWhere(text: string, options: WhereOptions = {}): RowTest {
   return compileCondition(new Parser(tokensOf(text), text, options).parse());
 }
 
@@ -75,7 +75,7 @@ class Parser {
     this.#timeOf = timeOf;
   }
 
-  parse(): QueryCondition {
+  parse(): Condition {
     const condition = this.#or();
     if (this.#next.kind !== 'end') throw invalid(this.#text, `${this.#next.text} is not expected`);
     return condition;
@@ -93,19 +93,19 @@ class Parser {
     return isIt;
   }
 
-  #or(): QueryCondition {
+  #or(): Condition {
     const of = [this.#and()];
     while (this.#take('or')) of.push(this.#and());
     return of.length === 1 ? of[0]! : { kind: 'or', of };
   }
 
-  #and(): QueryCondition {
+  #and(): Condition {
     const of = [this.#not()];
     while (this.#take('and')) of.push(this.#not());
     return of.length === 1 ? of[0]! : { kind: 'and', of };
   }
 
-  #not(): QueryCondition {
+  #not(): Condition {
     if (this.#take('not')) return { kind: 'not', of: this.#not() };
     if (!this.#take('(')) return this.#comparison();
     const inner = this.#or();
@@ -113,7 +113,7 @@ class Parser {
     return inner;
   }
 
-  #comparison(): QueryCondition {
+  #comparison(): Condition {
     const field = this.#field();
     if (this.#take('is')) {
       const isNot = this.#take('not');

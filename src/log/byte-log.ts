@@ -17,7 +17,7 @@ export interface WrittenSchema {
 }
 
 /** One encoded batch in the log. */
-export interface Entry {
+export interface LogEntry {
   readonly offset: number;
   /** The bytes of the batch, as they were appended. */
   readonly body: Uint8Array;
@@ -64,12 +64,6 @@ export interface SnapshotStore extends ReadableSnapshotStore {
   dropAfter(offset: number): Promise<void>;
 }
 
-/** @deprecated Renamed to `ReadableSnapshotStore`. */
-export type ReadableShelf = ReadableSnapshotStore;
-
-/** @deprecated Renamed to `SnapshotStore`. */
-export type Shelf = SnapshotStore;
-
 /** Read access to a log. */
 export interface ReadableLog {
   /** The id of the log. It changes when entries that were visible may have been lost, and when the log is reset. */
@@ -80,7 +74,7 @@ export interface ReadableLog {
   readonly head: number;
   readonly shelf: ReadableSnapshotStore;
   /** The entries between two offsets, inclusive. @throws `OffsetCompacted`, `OffsetInFuture`, `Damaged` */
-  read(from: number, to?: number): AsyncIterable<Entry>;
+  read(from: number, to?: number): AsyncIterable<LogEntry>;
   /**
    * The schema that was appended or recorded last; undefined if there has been none since the log began or was reset.
    * Default: that of the newest entry.
@@ -100,7 +94,7 @@ export interface FollowedLog extends ReadableLog {
    * The entries from an offset on, including future ones, until this reader is closed. @throws `OffsetCompacted` if the
    * entries were removed before they were read, `LineageChanged` also after a reset, `Damaged`
    */
-  follow(from: number): AsyncIterable<Entry>;
+  follow(from: number): AsyncIterable<LogEntry>;
   close(): Promise<void>;
 }
 
@@ -116,7 +110,7 @@ export interface LogStart {
 /** How a log is rewritten so that values are gone from it. */
 export interface LogChange {
   /** The new body of an entry; undefined if it stays. */
-  readonly entry: (entry: Entry) => Uint8Array | undefined;
+  readonly entry: (entry: LogEntry) => Uint8Array | undefined;
   /**
    * The new bytes of a snapshot, or the given ones if it stays. Undefined if it is to be removed: it is damaged, or it
    * cannot be changed, and newer ones have been. So pass the newest first.

@@ -1,12 +1,12 @@
 import type { Pacer } from '../platform/pacer.js';
 import type { Steps } from '../platform/steps.js';
-import type { Entry, WrittenSchema } from './byte-log.js';
+import type { LogEntry, WrittenSchema } from './byte-log.js';
 
 /** Computes the keys under which an index lists entries. A key is a 32-bit hash. */
 export interface KeySource {
   /** Differs between sources that compute different keys for the same entry. */
   readonly id: string;
-  collect(entry: Entry, add: (key: number) => void): void;
+  collect(entry: LogEntry, add: (key: number) => void): void;
 }
 
 /** What a log needs from a store to index its entries. */
@@ -39,7 +39,7 @@ export interface IndexedLog {
   /** The newest entry whose append has erased values from the log; 0 if there is none. */
   readonly erasure: number;
   /** The entries from an offset on: at least one, and none after `to`. @throws `OffsetCompacted`, `Damaged` */
-  entries(from: number, to: number): readonly Entry[];
+  entries(from: number, to: number): readonly LogEntry[];
   /**
    * The offsets of the entries that have one of the keys, ascending. Keys are hashes, so some may be of other entries.
    * Entries that are not indexed yet are read first.

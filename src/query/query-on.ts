@@ -111,7 +111,7 @@ export function queryOn<S extends Tables, const X extends StatedRelations<S> = R
  * ```ts
  * import * as t from 'io-ts';
  * import { createStore, table } from 'memoir';
- * import { queryOnView } from 'memoir/query';
+ * import { queryOnView } from 'memoir/internal';
  *
  * const store = createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
  * const query = store.read((view) => queryOnView(view, ['tasks']));

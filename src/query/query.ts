@@ -41,7 +41,8 @@ const selections = new WeakMap<object, Selection>();
  * ```ts
  * import * as t from 'io-ts';
  * import { table } from 'memoir';
- * import { queryOn, selectionOf } from 'memoir/query';
+ * import { selectionOf } from 'memoir/internal';
+ * import { queryOn } from 'memoir/query';
  *
  * const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
  * console.log(selectionOf(queryOn(tables)('tasks', { limit: 5 }))?.limit); // 5
@@ -67,7 +68,8 @@ export function dataMembers(checked: unknown): Pick<Query, 'data' | 'key' | 'toJ
  * ```ts
  * import * as t from 'io-ts';
  * import { createStore, table } from 'memoir';
- * import { createQuery, queryOn, selectionOf } from 'memoir/query';
+ * import { createQuery, selectionOf } from 'memoir/internal';
+ * import { queryOn } from 'memoir/query';
  *
  * const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
  * const all = queryOn(tables)('tasks');

@@ -1,12 +1,15 @@
 import { describe, expectTypeOf, it } from 'vitest';
 
-import type { ReadableShelf, ReadableSnapshotStore, Shelf, SnapshotStore } from 'memoir';
+import type { Entry, ReadableShelf, Shelf } from 'memoir';
+import type { Condition, InspectorServerOptions, RowTest, ServeOptions } from 'memoir/inspector';
+import type { LogEntry, ReadableSnapshotStore, SnapshotStore } from 'memoir/log';
 
 describe('deprecated type names', () => {
   it('are the same types as their new names', () => {
-    // oxlint-disable-next-line typescript/no-deprecated
     expectTypeOf<Shelf>().toEqualTypeOf<SnapshotStore>();
-    // oxlint-disable-next-line typescript/no-deprecated
     expectTypeOf<ReadableShelf>().toEqualTypeOf<ReadableSnapshotStore>();
+    expectTypeOf<Entry>().toEqualTypeOf<LogEntry>();
+    expectTypeOf<Condition>().toEqualTypeOf<RowTest>();
+    expectTypeOf<ServeOptions>().toEqualTypeOf<InspectorServerOptions>();
   });
 });

@@ -1,4 +1,5 @@
-import { readSnapshot, type ByteLog } from 'memoir';
+import { readSnapshot } from 'memoir';
+import type { ByteLog } from 'memoir/log';
 import { avro } from 'memoir/avro';
 import { fileLog } from 'memoir/log/file';
 

@@ -1,4 +1,4 @@
-import { equalPlain } from 'memoir';
+import { equalPlain } from 'memoir/internal';
 
 import { changesOf, ChangeJson, changeText, keyId, type AnyChange } from '../output/changes.js';
 import { EXIT, Failure } from '../failure.js';

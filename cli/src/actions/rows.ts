@@ -1,4 +1,4 @@
-import type { Condition } from 'memoir/inspector';
+import type { RowTest } from 'memoir/inspector';
 
 import { JsonValues } from '../output/json-values.js';
 import { fieldsOf, type Row } from '../data/schema.js';
@@ -28,7 +28,7 @@ export async function runRows(terminal: Terminal, dir: string, name: string, opt
   });
 }
 
-function* selected(rows: Iterable<Row>, condition: Condition, limit = Infinity): Generator<Row> {
+function* selected(rows: Iterable<Row>, condition: RowTest, limit = Infinity): Generator<Row> {
   let left = limit;
   if (left === 0) return;
   for (const row of rows) {

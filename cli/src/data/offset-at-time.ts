@@ -1,4 +1,4 @@
-import type { FollowedLog } from 'memoir';
+import type { FollowedLog } from 'memoir/log';
 
 /** The offset of the last batch until a time; one below the floor if all are later. It reads a few batches only. */
 export async function offsetAtTime(log: FollowedLog, time: number): Promise<number> {

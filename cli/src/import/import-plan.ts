@@ -1,4 +1,5 @@
-import { equalPlain, type AnyStore, type Events, type MemoirError, type Tables } from 'memoir';
+import type { AnyStore, Events, MemoirError, Tables } from 'memoir';
+import { equalPlain } from 'memoir/internal';
 
 import type { TableSchema } from '../data/schema.js';
 import { isMemoirError } from '../failure.js';

@@ -1,4 +1,4 @@
-import { equalPlain } from 'memoir';
+import { equalPlain } from 'memoir/internal';
 
 import type { Row, TableSchema } from '../data/schema.js';
 import { EXIT, Failure, isMemoirError } from '../failure.js';

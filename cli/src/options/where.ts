@@ -1,10 +1,10 @@
-import { parseWhere as parseCondition, type Condition } from 'memoir/inspector';
+import { parseWhere as parseCondition, type RowTest } from 'memoir/inspector';
 
 import { EXIT, Failure, isMemoirError } from '../failure.js';
 import { timeOf } from './time.js';
 
 /** @param fields the names of the table's fields, to refuse others */
-export function parseWhere(text: string, fields: readonly string[]): Condition {
+export function parseWhere(text: string, fields: readonly string[]): RowTest {
   const condition = explained(() => parseCondition(text, { fields, timeOf }));
   return (row) => explained(() => condition(row));
 }

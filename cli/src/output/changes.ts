@@ -1,4 +1,5 @@
-import { encodeKey, equalPlain, type Key } from 'memoir';
+import { encodeKey, type Key } from 'memoir';
+import { equalPlain } from 'memoir/internal';
 
 import { encodePlain, JsonValues } from './json-values.js';
 import type { Row, StoreSchema } from '../data/schema.js';

@@ -1,5 +1,5 @@
 // The entry of this folder. Importing it compiles the parser, so import it only when there is a statement to run.
-import { Run } from 'memoir/query';
+import { Run } from 'memoir/internal';
 
 import { fieldsOf, type TableSchema } from '../data/schema.js';
 import { EXIT, Failure } from '../failure.js';

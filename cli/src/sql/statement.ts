@@ -1,5 +1,5 @@
 // A statement whose names and types have been checked. `binding` makes it from the syntax tree; `execution` runs it.
-import { equalPlain } from 'memoir';
+import { equalPlain } from 'memoir/internal';
 
 import type { Shape, TableSchema } from '../data/schema.js';
 import type { Place } from './refusal.js';

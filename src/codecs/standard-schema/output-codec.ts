@@ -45,7 +45,7 @@ export function withShape<I, O>(schema: StandardSchema<I, O>, codec: Codec): Sta
  *
  * @example
  * ```ts
- * import { outputCodec } from 'memoir';
+ * import { outputCodec } from 'memoir/internal';
  * import * as z from 'zod';
  *
  * const codec = outputCodec(z.array(z.email()));

@@ -16,7 +16,7 @@ const TOO_DEEP = new RangeError('nested too deeply for a recursive comparison');
  *
  * @example
  * ```ts
- * import { equalPlain } from 'memoir';
+ * import { equalPlain } from 'memoir/internal';
  *
  * console.log(equalPlain({ at: new Date(0), tags: ['a'] }, { tags: ['a'], at: new Date(0) })); // true
  * ```

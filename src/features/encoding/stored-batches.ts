@@ -5,7 +5,7 @@ import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { freezePlain, sizeOf } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
-import type { Entry, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
+import type { LogEntry, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { BatchDecoder, type UnknownDataSink } from '../../log/format/batch-coder.js';
 import { platform } from '../../platform/platform.js';
 import type { Scheduler } from '../../platform/time-slices.js';
@@ -26,7 +26,7 @@ export interface LogReadOptions {
   readonly unknown?: Pick<UnknownDataSink, 'changeUnknown'> | undefined;
   readonly skippedEvents?: SkippedEvents;
   /** Called for each entry before it is decoded. */
-  readonly onEntry?: (entry: Entry) => void;
+  readonly onEntry?: (entry: LogEntry) => void;
   /** Called for the schema of a snapshot, with offset 0, and whenever that of the batches changes. */
   readonly onSchema?: (written: StoreSchema, from: number) => void;
 }
@@ -53,7 +53,7 @@ export async function* readBatches(parts: LogReadOptions, from: number): AsyncGe
 /** Decodes log entries into batches of the current schema. @throws as `readBatches` */
 export async function* decodeBatches(
   parts: EntryDecoderParts,
-  entries: AsyncIterable<Entry>,
+  entries: AsyncIterable<LogEntry>,
 ): AsyncGenerator<AnyBatch, void, undefined> {
   const decode = entryDecoder(parts);
   for await (const entry of entries) yield decode(entry);
@@ -62,7 +62,7 @@ export async function* decodeBatches(
 type EntryDecoderParts = Omit<LogReadOptions, 'durableLog'>;
 
 /** Returns a function that decodes log entries, in their order, into batches of the current schema. */
-export function entryDecoder(parts: EntryDecoderParts): (entry: Entry) => AnyBatch {
+export function entryDecoder(parts: EntryDecoderParts): (entry: LogEntry) => AnyBatch {
   const read = entryReader(parts);
   return (entry) => read(entry).decode();
 }
@@ -71,7 +71,7 @@ export function entryDecoder(parts: EntryDecoderParts): (entry: Entry) => AnyBat
 export class StoredBatch extends EncodedBatch {
   readonly #reader: BatchReader;
 
-  constructor({ offset, body, schema }: Entry, reader: BatchReader) {
+  constructor({ offset, body, schema }: LogEntry, reader: BatchReader) {
     super(offset, body, schema.fingerprint, reader.decode);
     this.#reader = reader;
   }
@@ -85,9 +85,9 @@ export class StoredBatch extends EncodedBatch {
  * Reads the entries from an offset up to the newest snapshot, newest first. Call it before the snapshot is loaded, if
  * they will stay in memory: V8 marks all objects again after every 64 MiB of new buffers.
  */
-export async function readBeforeSnapshot(log: ReadableLog, from: number): Promise<Entry[]> {
+export async function readBeforeSnapshot(log: ReadableLog, from: number): Promise<LogEntry[]> {
   const newest = (await log.shelf.list()).find((offset) => offset <= log.head) ?? 0;
-  const entries: Entry[] = [];
+  const entries: LogEntry[] = [];
   if (from <= newest) for await (const entry of log.read(from, newest)) entries.push(entry);
   return entries.reverse();
 }
@@ -100,7 +100,7 @@ export async function readBeforeSnapshot(log: ReadableLog, from: number): Promis
 export async function* readStoredBatches(
   parts: LogReadOptions,
   from: number,
-  known: Entry[] = [],
+  known: LogEntry[] = [],
 ): AsyncGenerator<StoredBatch, void, undefined> {
   const { durableLog } = parts;
   const read = entryReader(parts);
@@ -113,7 +113,7 @@ export async function* readStoredBatches(
   if (next <= durableLog.head) for await (const entry of durableLog.read(next)) yield read(entry);
 }
 
-function entryReader(parts: EntryDecoderParts): (entry: Entry) => StoredBatch {
+function entryReader(parts: EntryDecoderParts): (entry: LogEntry) => StoredBatch {
   const readers = new Map<string, BatchReader>();
   let last: BatchReader | undefined;
   return (entry) => {

@@ -1,5 +1,5 @@
 import { tupleOf, type AnyBatch } from '../../log/batch.js';
-import type { Entry } from '../../log/byte-log.js';
+import type { LogEntry } from '../../log/byte-log.js';
 import type { Indexer } from '../../log/indexed-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { FullParts } from '../full-parts.js';
@@ -13,7 +13,7 @@ export function batchIndexer(
   erasure: () => number,
 ): Indexer {
   /** Memory has the newest batches decoded. An erasure reaches it later than the log. */
-  const asWritten = (entry: Entry): AnyBatch => {
+  const asWritten = (entry: LogEntry): AnyBatch => {
     const isSame = entry.offset > erasure() && decoders().schemaOf(entry.schema).isCurrent;
     return (isSame ? log.find(entry.offset) : undefined) ?? decoders().decodeAsWritten(entry);
   };
@@ -28,7 +28,7 @@ export function batchIndexer(
 }
 
 /** Collects the keys that rows have only after their migration. Most steps leave keys as they are. */
-function collectChanged(decoders: EntryDecoders, entry: Entry, add: (key: number) => void): void {
+function collectChanged(decoders: EntryDecoders, entry: LogEntry, add: (key: number) => void): void {
   const { tables } = decoders.schemaOf(entry.schema);
   const written = new Set(decoders.decodeAsWritten(entry).changes.map(({ table, key }) => rowKey(table, tupleOf(key))));
   try {

@@ -1,4 +1,4 @@
-import type { Entry, ReadableLog } from '../../log/byte-log.js';
+import type { LogEntry, ReadableLog } from '../../log/byte-log.js';
 import type { IndexedLog } from '../../log/indexed-log.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -24,7 +24,7 @@ export class EntryCursor {
   readonly #source: EntrySource;
   readonly #pacer: Pacer;
   /** Consecutive. */
-  #entries: readonly Entry[] = [];
+  #entries: readonly LogEntry[] = [];
   #version = -1;
 
   constructor(source: EntrySource, pacer: Pacer) {
@@ -33,12 +33,12 @@ export class EntryCursor {
   }
 
   /** An entry, if it was read ahead. */
-  find(offset: number): Entry | undefined {
+  find(offset: number): LogEntry | undefined {
     if (this.#version !== this.#source.version) this.#entries = [];
     return this.#entries[offset - (this.#entries[0]?.offset ?? 0)];
   }
 
-  *at(offset: number): Steps<Entry> {
+  *at(offset: number): Steps<LogEntry> {
     for (let entry = this.find(offset); ; entry = this.find(offset)) {
       if (entry !== undefined) return entry;
       const { version, indexed } = this.#source;
@@ -62,9 +62,9 @@ export class EntryCursor {
     return [Math.max(Math.min(offset, this.#source.log.floor), offset + 1 - fitting), offset];
   }
 
-  async #read(from: number, to: number): Promise<readonly Entry[]> {
+  async #read(from: number, to: number): Promise<readonly LogEntry[]> {
     const { log, indexed } = this.#source;
-    const entries: Entry[] = [];
+    const entries: LogEntry[] = [];
     let bytes = 0;
     try {
       for await (const entry of log.read(from, to)) {

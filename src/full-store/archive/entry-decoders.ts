@@ -5,7 +5,7 @@ import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { BatchToUndo } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
-import type { Entry, WrittenSchema } from '../../log/byte-log.js';
+import type { LogEntry, WrittenSchema } from '../../log/byte-log.js';
 import { BatchDecoder } from '../../log/format/batch-coder.js';
 import { codecOf, schemaInNotes } from '../../log/format/schema-notes.js';
 import { platform } from '../../platform/platform.js';
@@ -26,7 +26,7 @@ export class EntryDecoders {
   /** It does not collect the fields that the definitions lack, which the store would then write. */
   readonly today: CurrentSchema;
   /** Converts an entry to the current schema. @throws `SchemaIncompatible`, `FormatUnknown`, `Damaged` */
-  readonly decode: (entry: Entry) => AnyBatch;
+  readonly decode: (entry: LogEntry) => AnyBatch;
   readonly #settings: FullParts['settings'];
   /** Both by fingerprint. */
   readonly #schemas = new Map<string, EntrySchema>();
@@ -38,7 +38,7 @@ export class EntryDecoders {
     this.decode = entryDecoder({ ...settings, today: this.today, scheduler: platform });
   }
 
-  decodeToUndo(entry: Entry): BatchToUndo {
+  decodeToUndo(entry: LogEntry): BatchToUndo {
     let isPartial = false;
     const unknown = { changeUnknown: () => void (isPartial = true) };
     const today = { ...this.today, unknownFields: this.#settings.unknownFields };
@@ -47,7 +47,7 @@ export class EntryDecoders {
   }
 
   /** An entry as it was written, whatever the definitions are now. @throws `FormatUnknown`, `Damaged` */
-  decodeAsWritten({ offset, body, schema }: Entry): AnyBatch {
+  decodeAsWritten({ offset, body, schema }: LogEntry): AnyBatch {
     try {
       return (this.#unconverted.get(schema.fingerprint) ?? this.#addUnconverted(schema)).decode(body);
     } catch (error) {

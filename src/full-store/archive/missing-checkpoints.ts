@@ -1,7 +1,7 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.js';
 import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
-import type { ByteLog, Entry, ReadableLog } from '../../log/byte-log.js';
+import type { ByteLog, LogEntry, ReadableLog } from '../../log/byte-log.js';
 import { bisect } from '../../platform/bisect.js';
 import { MemoirError } from '../../platform/errors.js';
 import { slicedPacer, type Pacer } from '../../platform/pacer.js';
@@ -111,7 +111,7 @@ async function encodeStateAt(
 
 function logUpTo(log: ByteLog, head: number, pacer: Pacer): ReadableLog {
   const { lineage, floor, shelf } = log;
-  async function* read(from: number): AsyncGenerator<Entry> {
+  async function* read(from: number): AsyncGenerator<LogEntry> {
     for await (const entry of log.read(from, head)) {
       yield entry;
       if (pacer.isDue()) await pacer.pause();

@@ -1,4 +1,4 @@
-import type { ByteLog, Entry, LogCaps, ReadableLog, SnapshotStore, WrittenSchema } from '../../log/byte-log.js';
+import type { ByteLog, LogEntry, LogCaps, ReadableLog, SnapshotStore, WrittenSchema } from '../../log/byte-log.js';
 import { BODY_BYTES_MAX } from '../../log/format/frame.js';
 import type { IndexableLog, SchemaRange } from '../../log/indexed-log.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -15,7 +15,7 @@ export class RehearsalLog implements ByteLog {
   readonly #source: ReadableLog;
   /** The head of the source. */
   readonly #base: number;
-  readonly #appended: Entry[] = [];
+  readonly #appended: LogEntry[] = [];
 
   constructor(source: ReadableLog & IndexableLog) {
     const { shelf } = source;
@@ -42,7 +42,7 @@ export class RehearsalLog implements ByteLog {
     return this.#base + this.#appended.length;
   }
 
-  async *read(from: number, to = this.head): AsyncGenerator<Entry, void, undefined> {
+  async *read(from: number, to = this.head): AsyncGenerator<LogEntry, void, undefined> {
     if (from <= Math.min(to, this.#base)) yield* this.#source.read(from, Math.min(to, this.#base));
     yield* this.#appended.filter(({ offset }) => offset >= from && offset <= to);
   }

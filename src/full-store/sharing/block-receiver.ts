@@ -5,7 +5,7 @@ import { renewedError } from '../../log/blocks/block-chain.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import type { BlockReader } from '../../log/blocks/block-reader.js';
 import { continues, isMarker, LogMoved, type Block } from '../../log/blocks/block.js';
-import type { Entry } from '../../log/byte-log.js';
+import type { LogEntry } from '../../log/byte-log.js';
 import { onAbort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
@@ -56,7 +56,7 @@ export class BlockReceiver {
   /** Called when blocks have been accepted, and when batches have been appended or applied. */
   #waiting = new Set<() => void>();
   /** Decodes the blocks of other processes, as long as the number of tables is the same. */
-  #decoder: { readonly tables: number; readonly decode: (entry: Entry) => AnyBatch } | undefined;
+  #decoder: { readonly tables: number; readonly decode: (entry: LogEntry) => AnyBatch } | undefined;
   #failure: { readonly cause: unknown } | undefined;
   /** How often the log was read again. */
   reloads = 0;
@@ -186,7 +186,7 @@ export class BlockReceiver {
   }
 
   /** Applies the block after the newest one, while the queue is suspended. */
-  #apply(block: Block, entries: readonly Entry[]): void {
+  #apply(block: Block, entries: readonly LogEntry[]): void {
     const { log, queue, election, schedule, parts } = this.#parts;
     const batches = this.#decode(entries);
     parts.feed.after(() => {
@@ -209,7 +209,7 @@ export class BlockReceiver {
     election.update();
   }
 
-  #decode(entries: readonly Entry[]): readonly AnyBatch[] {
+  #decode(entries: readonly LogEntry[]): readonly AnyBatch[] {
     const { metadata, engine } = this.#parts.parts;
     const tables = engine.tables.size;
     // A table was added.
@@ -222,7 +222,7 @@ export class BlockReceiver {
     });
   }
 
-  #createDecoder(): (entry: Entry) => AnyBatch {
+  #createDecoder(): (entry: LogEntry) => AnyBatch {
     const { log, parts } = this.#parts;
     const { settings, engine, metadata, gaps } = parts;
     const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
@@ -267,7 +267,7 @@ export class BlockReceiver {
     const same = await readHistory(parts, latest);
     if (same === undefined) return false;
     // Projections lack some rows until the batch of the erasure, so readers should not get a turn before it.
-    const next: (readonly [Block, readonly Entry[]])[] = [];
+    const next: (readonly [Block, readonly LogEntry[]])[] = [];
     for await (const block of latest.readBlocks(log.newest!.index + 1))
       if (next.push([block, await latest.entries(block)]) === BLOCKS_AHEAD) break;
     const recorded = await latest.newestSchema(next.at(-1)?.[0] ?? log.newest);

@@ -1,4 +1,4 @@
-import type { Entry, SnapshotEvery } from '../../log/byte-log.js';
+import type { LogEntry, SnapshotEvery } from '../../log/byte-log.js';
 
 /** When a snapshot is due if the caller has not said so. */
 export interface GrowthLimits {
@@ -69,7 +69,7 @@ export class SnapshotSchedule {
   }
 
   /** Starts with a snapshot at an offset, and returns a function that counts the entries of the log after it. */
-  startAfter(snapshotOffset: number, snapshotBytes: number): (entry: Entry) => void {
+  startAfter(snapshotOffset: number, snapshotBytes: number): (entry: LogEntry) => void {
     this.#snapshotBytes = snapshotBytes;
     return ({ offset, body }) => {
       if (offset > snapshotOffset) this.count(1, body.length);

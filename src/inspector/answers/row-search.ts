@@ -1,5 +1,5 @@
 import type { AnyTable, Moment, Row } from '../source.js';
-import type { Condition } from '../where.js';
+import type { RowTest } from '../where.js';
 import type { WorkLimit } from '../work-limit.js';
 
 /** Rows that are read at once. */
@@ -9,7 +9,7 @@ export const CHUNK = 1024;
 export interface Search {
   readonly index: string;
   readonly reverse: boolean;
-  readonly condition: Condition | undefined;
+  readonly condition: RowTest | undefined;
   readonly limit: number;
   /** Where the search begins: `next` of the answer before. */
   readonly after: string | undefined;

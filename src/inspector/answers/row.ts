@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import { equalPlain } from '../../entries/index.js';
+import { equalPlain } from '../../entries/internal.js';
 import type { RowEvent, TextAnswer } from '../answers.js';
 import { offsetAsked, tableName, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';

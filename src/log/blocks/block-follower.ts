@@ -1,5 +1,5 @@
 import { MemoirError } from '../../platform/errors.js';
-import type { Entry, FollowedLog } from '../byte-log.js';
+import type { LogEntry, FollowedLog } from '../byte-log.js';
 import { isLost, lostBlockError, renewedError } from './block-chain.js';
 import { BlockReader } from './block-reader.js';
 import type { BlockStore } from './block-store.js';
@@ -26,7 +26,7 @@ export class BlockFollower extends BlockReader implements FollowedLog {
     await this.findFloor();
   }
 
-  async *follow(from: number): AsyncGenerator<Entry, void, undefined> {
+  async *follow(from: number): AsyncGenerator<LogEntry, void, undefined> {
     yield* this.read(from);
     for await (const block of this.blocks(this.#closed.signal)) {
       this.checkNext(block);

@@ -1,7 +1,7 @@
 import { onAbort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import type { Entry, ReadableLog, WrittenSchema } from '../byte-log.js';
+import type { LogEntry, ReadableLog, WrittenSchema } from '../byte-log.js';
 import { isCompacted } from '../position.js';
 import { follows, isLost, lostBlockError, readBlock, rewoundError } from './block-chain.js';
 import type { BlockStore } from './block-store.js';
@@ -124,7 +124,7 @@ export class BlockReader implements ReadableLog {
     }
   }
 
-  async *read(from: number, to = this.head): AsyncGenerator<Entry, void, undefined> {
+  async *read(from: number, to = this.head): AsyncGenerator<LogEntry, void, undefined> {
     const { newest, head } = this;
     if (from > head + 1)
       throw new MemoirError('OffsetInFuture', `offset ${from} is after the newest entry, ${head}`, {
@@ -137,7 +137,7 @@ export class BlockReader implements ReadableLog {
     if (from <= last) yield* this.#readEntries(from, last, newest!);
   }
 
-  async *#readEntries(from: number, to: number, newest: Block): AsyncGenerator<Entry, void, undefined> {
+  async *#readEntries(from: number, to: number, newest: Block): AsyncGenerator<LogEntry, void, undefined> {
     const first = this.#firstIndex;
     // The oldest block is a later one, although its offsets are not.
     if (first > newest.index) throw new MemoirError('LineageChanged', 'another process has restored the log');
@@ -214,7 +214,7 @@ export class BlockReader implements ReadableLog {
   }
 
   /** The entries of a block that are between two offsets. */
-  async entries(block: Block, from = 0, to = Infinity): Promise<readonly Entry[]> {
+  async entries(block: Block, from = 0, to = Infinity): Promise<readonly LogEntry[]> {
     if (block.bodies.length === 0) return [];
     const schema = await this.#schemaOf(block.schema!);
     const first = firstOffset(block);

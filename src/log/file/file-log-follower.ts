@@ -1,6 +1,6 @@
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { Entry, FollowedLog, ReadableSnapshotStore } from '../byte-log.js';
+import type { LogEntry, FollowedLog, ReadableSnapshotStore } from '../byte-log.js';
 import { equalBytes } from '../format/frame.js';
 import type { IndexableLog, IndexedLog, Indexer } from '../indexed-log.js';
 import { contentsId } from './backup/contents-id.js';
@@ -80,7 +80,7 @@ class FileFollower implements FollowedLog, IndexableLog {
   #polling: Promise<void> | undefined;
   #isClosed = false;
   /** Open iterations: each keeps a file open between two entries. */
-  readonly #followed = new Set<AsyncGenerator<Entry>>();
+  readonly #followed = new Set<AsyncGenerator<LogEntry>>();
   /** Resolve the iterations that wait for new entries. */
   readonly #waiting = new Set<() => void>();
 
@@ -139,17 +139,17 @@ class FileFollower implements FollowedLog, IndexableLog {
     await this.look();
   }
 
-  read(from: number, to = this.head): AsyncIterable<Entry> {
+  read(from: number, to = this.head): AsyncIterable<LogEntry> {
     return this.#list.read(from, Math.min(to, this.head));
   }
 
-  follow(from: number): AsyncGenerator<Entry> {
+  follow(from: number): AsyncGenerator<LogEntry> {
     const entries = this.#follow(from, () => this.#followed.delete(entries));
     this.#followed.add(entries);
     return entries;
   }
 
-  async *#follow(from: number, ended: () => void): AsyncGenerator<Entry> {
+  async *#follow(from: number, ended: () => void): AsyncGenerator<LogEntry> {
     try {
       yield* this.#entries(from);
     } finally {
@@ -157,7 +157,7 @@ class FileFollower implements FollowedLog, IndexableLog {
     }
   }
 
-  async *#entries(from: number): AsyncGenerator<Entry> {
+  async *#entries(from: number): AsyncGenerator<LogEntry> {
     let { lineage } = this;
     const resets = this.#resets;
     const isOther = (): boolean => lineage !== this.#lineage || resets !== this.#resets;

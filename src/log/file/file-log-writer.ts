@@ -3,7 +3,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { runSteps, runStepsNow, settled, type Steps } from '../../platform/steps.js';
 import type {
   ByteLog,
-  Entry,
+  LogEntry,
   LogCaps,
   LogChange,
   LogRewrite,
@@ -133,7 +133,7 @@ export class FileLog implements ByteLog, IndexableLog {
     return (this.#running = this.#resetNow(start));
   }
 
-  read(from: number, to = this.head): AsyncIterable<Entry> {
+  read(from: number, to = this.head): AsyncIterable<LogEntry> {
     return this.#list.read(from, Math.min(to, this.head));
   }
 

@@ -12,7 +12,7 @@ export type Test<C = void> = (row: unknown, context: C) => boolean;
  *
  * @example
  * ```ts
- * import { compileCondition } from 'memoir/query';
+ * import { compileCondition } from 'memoir/internal';
  *
  * console.log(compileCondition({ kind: 'gt', path: ['size'], value: 3 })({ size: 4 })); // true
  * ```

@@ -19,7 +19,7 @@ export interface Accumulator {
  *
  * @example
  * ```ts
- * import { accumulator } from 'memoir/query';
+ * import { accumulator } from 'memoir/internal';
  *
  * const sum = accumulator('sum');
  * for (const value of [1e20, 1, -1e20]) sum.add(value, 1);

@@ -16,7 +16,7 @@ const SELECTIVITY = 0.1;
  * ```ts
  * import * as t from 'io-ts';
  * import { createStore, table } from 'memoir';
- * import { planRead } from 'memoir/query';
+ * import { planRead } from 'memoir/internal';
  *
  * const store = createStore({ tables: { tasks: table(t.strict({ id: t.Int, of: t.Int }), { primaryKey: 'id' }) } });
  * const where = { kind: 'and', of: [] } as const;

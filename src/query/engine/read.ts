@@ -52,7 +52,7 @@ interface Request {
  * ```ts
  * import * as t from 'io-ts';
  * import { createStore, table } from 'memoir';
- * import { compileTest, Run } from 'memoir/query';
+ * import { compileTest, Run } from 'memoir/internal';
  *
  * const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
  * const test = compileTest({ kind: 'gt', path: ['id'], value: 3 });
@@ -87,7 +87,7 @@ export function firstOf({ table, where, key }: Link): Read {
  * ```ts
  * import * as t from 'io-ts';
  * import { createStore, table } from 'memoir';
- * import { compileRead, Run } from 'memoir/query';
+ * import { compileRead, Run } from 'memoir/internal';
  *
  * const store = createStore({ tables: { tasks: table(t.strict({ id: t.Int, of: t.Int }), { primaryKey: 'id' }) } });
  * store.transact((tx) => tx.tasks.insert({ id: 1, of: 7 }));

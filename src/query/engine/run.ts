@@ -11,7 +11,7 @@ import { compileKey, compilePath, idOf, idOfAll } from './values.js';
  * ```ts
  * import * as t from 'io-ts';
  * import { createStore, table } from 'memoir';
- * import { Run } from 'memoir/query';
+ * import { Run } from 'memoir/internal';
  *
  * const store = createStore({ tables: { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) } });
  * const run = new Run(store.now()); // the first argument of a compiled read

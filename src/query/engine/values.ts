@@ -20,7 +20,7 @@ export function typeOf(value: unknown): string {
  *
  * @example
  * ```ts
- * import { compareValues } from 'memoir/query';
+ * import { compareValues } from 'memoir/internal';
  *
  * console.log(['a', NaN, 2, null].sort(compareValues)); // [ null, 2, NaN, 'a' ]
  * ```
@@ -50,7 +50,7 @@ export function idOf(value: unknown): unknown {
  *
  * @example
  * ```ts
- * import { idOfAll } from 'memoir/query';
+ * import { idOfAll } from 'memoir/internal';
  *
  * console.log(idOfAll([new Date(0), 1]) === idOfAll([new Date(0), 1])); // true
  * ```
@@ -64,7 +64,7 @@ export function idOfAll(values: readonly unknown[]): unknown {
  *
  * @example
  * ```ts
- * import { compilePath } from 'memoir/query';
+ * import { compilePath } from 'memoir/internal';
  *
  * console.log(compilePath(['address', 'city'])({ address: { city: 'Paris' } })); // Paris
  * ```

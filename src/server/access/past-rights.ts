@@ -1,6 +1,6 @@
 import type { Tables, View } from '../../entries/index.js';
 import { toWire } from '../../protocol/wire-values.js';
-import { compileTest, Run, type Condition } from '../../entries/query.js';
+import { compileTest, Run, type Condition } from '../../entries/internal.js';
 import type { Row } from './policy.js';
 import { linksIn } from './restrict.js';
 import { without, type Rights } from './rights.js';

@@ -1,4 +1,5 @@
-import { createQuery, selectionOf, type Condition, type Query, type Selection } from '../../entries/query.js';
+import { createQuery, selectionOf, type Condition, type Selection } from '../../entries/internal.js';
+import type { Query } from '../../entries/query.js';
 import { limitExceeded } from '../http/problems.js';
 import type { ServerLimits } from '../limits.js';
 import type { ClientTables } from '../releases/client-tables.js';

@@ -1,4 +1,4 @@
-import type { Condition } from '../../entries/query.js';
+import type { Condition } from '../../entries/internal.js';
 import { host } from '../host.js';
 import { limitExceeded } from '../http/problems.js';
 import type { ServerLimits } from '../limits.js';

@@ -1,6 +1,6 @@
 import type { ValueTranslation } from '../../protocol/value-translation.js';
 import { renameCursor } from '../../query/language/cursor.js';
-import type { Column, Condition, Included, Link, Selection, Source } from '../../entries/query.js';
+import type { Column, Condition, Included, Link, Selection, Source } from '../../entries/internal.js';
 import type { Row } from '../access/policy.js';
 import { without, type Rights } from '../access/rights.js';
 import type { ClientTables } from './client-tables.js';

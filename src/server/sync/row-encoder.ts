@@ -1,5 +1,5 @@
 import { toWire } from '../../protocol/wire-values.js';
-import type { Selection } from '../../entries/query.js';
+import type { Selection } from '../../entries/internal.js';
 import type { Row } from '../access/policy.js';
 import { without } from '../access/rights.js';
 import type { UserQuery } from '../access/user-query.js';

@@ -1,4 +1,4 @@
-import type { Condition, Included, Selection } from '../../entries/query.js';
+import type { Condition, Included, Selection } from '../../entries/internal.js';
 import type { Policy } from '../access/policy.js';
 import { linksIn } from '../access/restrict.js';
 

@@ -1,4 +1,4 @@
-import type { Selection } from '../../entries/query.js';
+import type { Selection } from '../../entries/internal.js';
 import type { Row } from '../access/policy.js';
 import type { UserQuery } from '../access/user-query.js';
 import type { EncodedRow, EncodeRow, RowEncoder } from './row-encoder.js';

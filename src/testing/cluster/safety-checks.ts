@@ -1,4 +1,4 @@
-import { equalPlain } from '../../entries/index.js';
+import { equalPlain } from '../../entries/internal.js';
 import type { LogEntry } from './disk.js';
 import type { StateMachine } from '../../entries/fsm.js';
 

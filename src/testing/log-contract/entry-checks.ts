@@ -1,4 +1,5 @@
-import type { Entry, MemoirError } from '../../entries/index.js';
+import type { MemoirError } from '../../entries/index.js';
+import type { LogEntry } from '../../entries/log.js';
 import { expectEqual, expectRejection } from './expectations.js';
 import { bodiesAfter, bodiesOf, SCHEMA, schemaOf, type LogCheck, type SecondWriter } from './log-check.js';
 
@@ -37,7 +38,7 @@ const returnsEntries: LogCheck = async (log) => {
   await log.append(bodies.slice(0, 1), SCHEMA);
   await log.append(bodies.slice(1, 4), SCHEMA);
   await log.append(bodies.slice(4), schemaOf('b'));
-  const entries: Entry[] = [];
+  const entries: LogEntry[] = [];
   for await (const entry of log.read(1)) entries.push(entry);
   const expected = bodies.map((body, i) => ({ offset: i + 1, body, schema: i < 4 ? SCHEMA : schemaOf('b') }));
   expectEqual(entries, expected, 'entries');
@@ -61,7 +62,7 @@ const readsUpToHead: LogCheck = async (log) => {
   const bodies = bodiesAfter(0, 4);
   await log.append(bodies.slice(0, 2), SCHEMA);
   const reading = log.read(1)[Symbol.asyncIterator]();
-  const offsets = [(await reading.next()).value as Entry];
+  const offsets = [(await reading.next()).value as LogEntry];
   await log.append(bodies.slice(2), SCHEMA);
   for (let next = await reading.next(); next.done !== true; next = await reading.next()) offsets.push(next.value);
   expectEqual(

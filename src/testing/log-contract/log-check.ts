@@ -1,4 +1,4 @@
-import type { ByteLog, WrittenSchema } from '../../entries/index.js';
+import type { ByteLog, WrittenSchema } from '../../entries/log.js';
 
 /** What happens when a log is opened for writing that has a writer. */
 export type SecondWriter = 'lock' | 'fence';

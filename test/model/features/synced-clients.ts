@@ -1,5 +1,5 @@
 import { connect, type Client } from '../../../src/entries/client.js';
-import { equalPlain } from '../../../src/entries/index.js';
+import { equalPlain } from '../../../src/entries/internal.js';
 import { queryOn, type Query } from '../../../src/entries/query.js';
 import { serve, type ServerHandler } from '../../../src/entries/server.js';
 import { feature } from '../harness/feature.js';

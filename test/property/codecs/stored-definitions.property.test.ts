@@ -5,12 +5,12 @@ import { expect, it } from 'vitest';
 import {
   createStore,
   describeSchema,
-  equalPlain,
   MemoirError,
   readSnapshot,
   storedDefinitions,
   table,
 } from '../../../src/entries/index.js';
+import { equalPlain } from '../../../src/entries/internal.js';
 import { samples, type Sample } from '../../support/codecs/random-codecs.js';
 import { runs } from '../../support/setup/runs.js';
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
-import { createStore, equalPlain, type Stamped, type Store, type Table } from 'memoir';
+import { createStore, type Stamped, type Store, type Table } from 'memoir';
+import { equalPlain } from 'memoir/internal';
 import { applyChanges, changesOf, queryOn, type Query, type ResultChanges } from 'memoir/query';
 import { afterEach, describe, expect, it } from 'vitest';
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
-import { createStore, equalPlain } from 'memoir';
+import { createStore } from 'memoir';
+import { equalPlain } from 'memoir/internal';
 import { queryOn, type Query } from 'memoir/query';
 import { describe, expect, it } from 'vitest';
 

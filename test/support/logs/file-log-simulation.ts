@@ -1,6 +1,6 @@
 import type { FileLogOptions } from '../../../src/entries/log-file.js';
 import { MemoirError } from '../../../src/platform/errors.js';
-import type { ByteLog, Entry } from '../../../src/log/byte-log.js';
+import type { ByteLog, LogEntry } from '../../../src/log/byte-log.js';
 import { equalBytes } from '../../../src/log/format/frame.js';
 import { collect } from '../async/async-iterables.js';
 import { bodyOf, schemaOf } from './byte-log-contract.js';
@@ -174,7 +174,7 @@ export class FileLogSimulation {
   }
 
   /** Reads the log, and again if a read fails. */
-  async #entries(log: ByteLog): Promise<Entry[]> {
+  async #entries(log: ByteLog): Promise<LogEntry[]> {
     try {
       return await collect(log.read(log.floor));
     } catch (error) {
@@ -183,7 +183,7 @@ export class FileLogSimulation {
     }
   }
 
-  async #checkContent(log: ByteLog, entries: readonly Entry[]): Promise<void> {
+  async #checkContent(log: ByteLog, entries: readonly LogEntry[]): Promise<void> {
     const { head, floor, lineage } = log;
     const expected = this.#expected;
     const { acknowledged, possible } = expected;

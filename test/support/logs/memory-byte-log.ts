@@ -1,5 +1,6 @@
 // A byte log in memory that can be reopened, with injected faults.
-import type { ByteLog, Entry, LogPlan, LogStart, SnapshotStore, WrittenSchema } from '../../../src/entries/index.js';
+import type { LogPlan } from '../../../src/entries/index.js';
+import type { ByteLog, LogEntry, LogStart, SnapshotStore, WrittenSchema } from '../../../src/entries/log.js';
 import { json, MemoirError, type ByteCodec } from '../../../src/entries/index.js';
 import { concat } from '../async/async-iterables.js';
 
@@ -8,7 +9,7 @@ export type WriteFault = 'refused' | 'stored' | 'lost';
 
 /** The storage of a log, which remains when the log is closed. */
 export class MemoryMedium {
-  readonly entries: Entry[] = [];
+  readonly entries: LogEntry[] = [];
   readonly snapshots = new Map<number, Uint8Array>();
   /** The number of entries in each append. */
   readonly groups: number[] = [];
@@ -112,7 +113,7 @@ class MemoryByteLog implements ByteLog {
     if (fault !== undefined) throw new MemoirError('OutcomeUnknown', 'the sync failed');
   }
 
-  async *read(from: number, to = this.head): AsyncGenerator<Entry> {
+  async *read(from: number, to = this.head): AsyncGenerator<LogEntry> {
     await Promise.resolve();
     for (let offset = from; offset <= to; offset++) {
       const entry = this.#medium.entries[offset - this.#medium.floor];

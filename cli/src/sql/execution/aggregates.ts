@@ -1,4 +1,4 @@
-import { accumulator } from 'memoir/query';
+import { accumulator } from 'memoir/internal';
 
 import type { ExpressionOf, Value } from '../statement.js';
 import { calculateIntegers, compare, numberOf, valueOf, type Numeric } from './values.js';

@@ -1,4 +1,4 @@
-import type { Condition } from 'memoir/query';
+import type { Condition } from 'memoir/internal';
 
 import type { Row } from '../../data/schema.js';
 import type { Column, ComparisonOperator, Expression, Source, Value } from '../statement.js';

@@ -1,4 +1,4 @@
-import { compilePath } from 'memoir/query';
+import { compilePath } from 'memoir/internal';
 
 import { refusal } from '../refusal.js';
 import type { ComparisonOperator, Expression, ExpressionOf, Select, Value } from '../statement.js';

@@ -1,4 +1,4 @@
-import type { Run } from 'memoir/query';
+import type { Run } from 'memoir/internal';
 
 import type { Row } from '../../data/schema.js';
 import type { Select, Source, Value } from '../statement.js';

@@ -1,4 +1,4 @@
-import { compilePath, compileRead, planRead, type Condition, type Plan, type Read } from 'memoir/query';
+import { compilePath, compileRead, planRead, type Condition, type Plan, type Read } from 'memoir/internal';
 
 import { fieldsOf, type Row } from '../../data/schema.js';
 import { sourcesIn, type Column, type Expression, type Ordering, type Source } from '../statement.js';

@@ -1,4 +1,4 @@
-import { compareValues, idOfAll } from 'memoir/query';
+import { compareValues, idOfAll } from 'memoir/internal';
 
 import { refusal, type Place } from '../refusal.js';
 import type { ArithmeticOperator, Value } from '../statement.js';

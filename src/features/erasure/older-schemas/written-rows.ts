@@ -4,7 +4,7 @@ import { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
 import { isCurrentSchema, tableConverter, unconvertedReaders } from '../../../codecs/evolution/schema-readers.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { getOwn } from '../../../codecs/values/plain-data.js';
-import type { Entry, WrittenSchema } from '../../../log/byte-log.js';
+import type { LogEntry, WrittenSchema } from '../../../log/byte-log.js';
 import { BatchDecoder } from '../../../log/format/batch-coder.js';
 import { codecOf, schemaInNotes } from '../../../log/format/schema-notes.js';
 import { fixedTextsOf } from '../texts/fixed-texts.js';
@@ -30,7 +30,7 @@ type ReadRows = (body: Uint8Array) => readonly WrittenRow[];
  */
 export function writtenRowFinder(table: string, codec: ByteCodec, today: CurrentSchema) {
   const readers = new Map<string, ReadRows>();
-  return ({ body, schema }: Entry): readonly WrittenRow[] => {
+  return ({ body, schema }: LogEntry): readonly WrittenRow[] => {
     if (!readers.has(schema.fingerprint)) readers.set(schema.fingerprint, readerOf(schema, table, codec, today));
     return readers.get(schema.fingerprint)!(body);
   };

@@ -1,6 +1,6 @@
 import { currentSchema, type CurrentSchema } from '../../../codecs/evolution/current-schema.js';
 import type { AnyBatch } from '../../../log/batch.js';
-import type { ByteLog, Entry, LogRewrite, RewrittenFiles, WrittenSchema } from '../../../log/byte-log.js';
+import type { ByteLog, LogEntry, LogRewrite, RewrittenFiles, WrittenSchema } from '../../../log/byte-log.js';
 import { offsetOfBody } from '../../../log/format/frame.js';
 import { messageOf } from '../../../platform/error-message.js';
 import { MemoirError } from '../../../platform/errors.js';
@@ -154,10 +154,10 @@ export function durableErasureLog(
 }
 
 async function* wantedEntries(
-  entries: AsyncIterable<Entry>,
+  entries: AsyncIterable<LogEntry>,
   isWanted: ByteSearch,
   today: CurrentSchema,
-): AsyncGenerator<Entry> {
+): AsyncGenerator<LogEntry> {
   const mayHave = entrySearch(today);
   for await (const entry of entries) if (mayHave(entry, isWanted)) yield entry;
 }

@@ -6,7 +6,7 @@ import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import type { StoreSchema } from '../../../codecs/schema/store-schema.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import type { AnyBatch } from '../../../log/batch.js';
-import type { Entry, LogChange, WrittenSchema } from '../../../log/byte-log.js';
+import type { LogEntry, LogChange, WrittenSchema } from '../../../log/byte-log.js';
 import { batchFormat, type BatchFormat } from '../../../log/format/batch-schema.js';
 import { codecOf, schemaInNotes } from '../../../log/format/schema-notes.js';
 import { readSnapshotHeader, type SnapshotFile } from '../../../log/format/snapshot-decoder.js';
@@ -60,7 +60,7 @@ export class StoredLogChange implements LogChange {
     this.#mayHave = entrySearch(today);
   }
 
-  readonly entry = (entry: Entry): Uint8Array | undefined => {
+  readonly entry = (entry: LogEntry): Uint8Array | undefined => {
     const { offset, body, schema } = entry;
     this.#reach(offset);
     // What a projection has derived need not have a key or a text.

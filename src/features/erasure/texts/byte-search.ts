@@ -4,7 +4,7 @@ import type { Position } from '../../../codecs/schema-history/position.js';
 import { schemaInNotes } from '../../../log/format/schema-notes.js';
 import type { TableState } from '../../../projections/tables/table-state.js';
 import { tupleOf } from '../../../log/batch.js';
-import type { Entry } from '../../../log/byte-log.js';
+import type { LogEntry } from '../../../log/byte-log.js';
 import { caseVariants, foldCase } from './letter-case.js';
 import { escapeForPattern } from './text-search.js';
 
@@ -66,7 +66,7 @@ export function textOfKey({ definition }: TableState, key: unknown): string | un
  * a text of a key was one: literals are encoded as numbers. It also finds those with events from before a migration
  * step, which can compose a text.
  */
-export function entrySearch(today: CurrentSchema): (entry: Entry, search: ByteSearch) => boolean {
+export function entrySearch(today: CurrentSchema): (entry: LogEntry, search: ByteSearch) => boolean {
   const searchable = new Map<string, boolean>();
   return ({ body, schema: { fingerprint, notes } }, search) => {
     let hasTexts = searchable.get(fingerprint);

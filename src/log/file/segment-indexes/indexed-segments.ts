@@ -1,7 +1,7 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import type { Pacer } from '../../../platform/pacer.js';
 import type { Steps } from '../../../platform/steps.js';
-import type { Entry } from '../../byte-log.js';
+import type { LogEntry } from '../../byte-log.js';
 import type { IndexedLog, Indexer, KeySearch, KeySource } from '../../indexed-log.js';
 import { compactedError } from '../../position.js';
 import { damagedError, unreadableError } from '../files/file-errors.js';
@@ -54,12 +54,12 @@ export class IndexedSegments implements IndexedLog {
     return this.#parts.list.erasure;
   }
 
-  entries(from: number, to: number): readonly Entry[] {
+  entries(from: number, to: number): readonly LogEntry[] {
     const { list } = this.#parts;
     // A reset removes entries before the store knows of it.
     if (from < list.floor || from > list.head) throw compactedError(list, from);
     const segment = list.segmentOf(from);
-    const read = (indexed: IndexedSegment): readonly Entry[] => this.#read(indexed, from, to);
+    const read = (indexed: IndexedSegment): readonly LogEntry[] => this.#read(indexed, from, to);
     try {
       return read(this.of(segment));
     } catch (error) {
@@ -137,7 +137,7 @@ export class IndexedSegments implements IndexedLog {
     return indexed;
   }
 
-  #read({ segment, written }: IndexedSegment, from: number, to: number): readonly Entry[] {
+  #read({ segment, written }: IndexedSegment, from: number, to: number): readonly LogEntry[] {
     const { schema, syncMarker } = segment.header;
     const span = written.spanOf(from, to) ?? segment.spanOf(from, to);
     const frames = framesIn(this.files.read(segment.name, span.from, span.to), span, syncMarker, from, to);

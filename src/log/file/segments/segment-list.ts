@@ -1,6 +1,6 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../../platform/errors.js';
-import type { Entry } from '../../byte-log.js';
+import type { LogEntry } from '../../byte-log.js';
 import { readFrame, type Frame } from '../../format/frame.js';
 import type { SchemaRange } from '../../indexed-log.js';
 import { compactedError, inFutureError } from '../../position.js';
@@ -119,7 +119,7 @@ export class SegmentList {
   }
 
   /** The entries between two offsets, inclusive. @throws `OffsetCompacted`, `OffsetInFuture`, `Damaged` */
-  async *read(from: number, to: number): AsyncGenerator<Entry> {
+  async *read(from: number, to: number): AsyncGenerator<LogEntry> {
     let offset = Math.max(1, from);
     if (offset > this.head + 1) throw inFutureError(this, from);
     while (offset <= Math.min(to, this.head)) {
@@ -133,7 +133,7 @@ export class SegmentList {
   }
 
   /** Returns the offset after the last entry that was read. */
-  async *#readSegment(segment: Segment, from: number, to: number): AsyncGenerator<Entry, number> {
+  async *#readSegment(segment: Segment, from: number, to: number): AsyncGenerator<LogEntry, number> {
     const path = `${this.#dir}/${segment.name}`;
     const file = await this.#open(path, from);
     let next = from;

@@ -19,7 +19,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import type { Disk } from '../../../../../src/log/file/host/disk.js';
 import { nodeDisk } from '../../../../../src/log/file/host/node-disk.js';
-import type { ByteLog, Entry, LogChange } from '../../../../../src/log/byte-log.js';
+import type { ByteLog, LogEntry, LogChange } from '../../../../../src/log/byte-log.js';
 import { bodiesAfter, bodyOf, collect, schemaOf } from '../../../../support/logs/byte-log-contract.js';
 import { root } from '../../../../support/repository/repository.js';
 import { snapshotBytes } from '../../../../support/logs/snapshot-bytes.js';
@@ -43,7 +43,7 @@ async function appendEach(log: ByteLog, count: number): Promise<void> {
   for (let i = 0; i < count; i++) await log.append(bodiesAfter(log.head, 1, 'secret'), schema);
 }
 
-async function textsOf(entries: AsyncIterable<Entry>): Promise<readonly string[]> {
+async function textsOf(entries: AsyncIterable<LogEntry>): Promise<readonly string[]> {
   return (await collect(entries)).map(({ body }) => new TextDecoder().decode(body));
 }
 

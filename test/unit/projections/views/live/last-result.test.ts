@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { createStore, equalPlain, table } from '../../../../../src/entries/index.js';
+import { createStore, table } from '../../../../../src/entries/index.js';
+import { equalPlain } from '../../../../../src/entries/internal.js';
 import { expectNoErrors, onError, resultsOf } from '../../../../support/assertions/live-results.js';
 
 const items = table(t.strict({ id: t.string, n: t.number, tags: t.array(t.string) }), { primaryKey: 'id' });

@@ -1,0 +1,13 @@
+// What the entries of memoir and its command line need from each other. Any release may change it.
+export { outputCodec } from '../codecs/standard-schema/output-codec.js';
+export { equalPlain } from '../codecs/values/equality.js';
+export { createQuery, selectionOf } from '../query/query.js';
+export { queryOnView, type UntypedQueryBuilder } from '../query/query-on.js';
+export type { Column, Condition, Included, Link, Selection, Source } from '../query/checked-query.js';
+export { compileCondition } from '../query/engine/condition.js';
+export { accumulator, type Accumulator } from '../query/engine/groups.js';
+export type { Plan, Read } from '../query/engine/plan-types.js';
+export { planRead } from '../query/engine/planner.js';
+export { compileRead, compileTest, type FindRows } from '../query/engine/read.js';
+export { Run } from '../query/engine/run.js';
+export { compareValues, compilePath, idOfAll } from '../query/engine/values.js';
