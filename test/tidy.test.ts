@@ -14,6 +14,7 @@ import {
   privateProblems,
   sizeProblems,
   testNameProblems,
+  tupleProblems,
 } from './support/tidy/tokens.js';
 
 /** A parsed file that exists only here. */
@@ -50,6 +51,11 @@ describe('the repository', () => {
       markProblems([...src, ...tests]),
       'Do it now or open an issue; use unknown instead of any, and narrow it.',
     );
+  });
+
+  it('declares one variable in a statement', () => {
+    const cli = tests.filter(({ path }) => path.startsWith('cli/src/'));
+    expectNone(tupleProblems([...src, ...cli]), 'Write `const a = x;` and `const b = y;`.');
   });
 
   it('reads no clock with new Date()', () => {
@@ -106,6 +112,11 @@ describe('a check', () => {
     const text = ['// TODO: later', 'let a: any;', 'f(a as any);', 'g(<any>a);', 'let b: any[];'].join('\n');
     expect(markProblems([file('src/a.ts', text)])).toHaveLength(5);
     expect(markProblems([file('src/a.ts', "// any row will do\nconst s = 'as any';")])).toEqual([]);
+  });
+
+  it('finds several variables in one declaration', () => {
+    const text = 'const [a, b] = [1, 2]; const [c] = [...set]; const [d, e] = pair; [x, y] = [y, x];';
+    expect(tupleProblems([file('src/a.ts', text)])).toHaveLength(1);
   });
 
   it('finds new Date() without an argument', () => {

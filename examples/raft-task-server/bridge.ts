@@ -177,7 +177,8 @@ export class RaftBridge {
     const count = data.readUInt32BE(0);
     const entries: Entry[] = [];
     for (let i = 0, at = 4; i < count; i++) {
-      const [index, term] = [Number(data.readBigUInt64BE(at)), Number(data.readBigUInt64BE(at + 8))];
+      const index = Number(data.readBigUInt64BE(at));
+      const term = Number(data.readBigUInt64BE(at + 8));
       const end = at + 20 + data.readUInt32BE(at + 16);
       entries.push({ index, term, data: data.subarray(at + 20, end) });
       at = end;

@@ -49,7 +49,8 @@ export class FrameReader {
     while (this.#rest.length >= LENGTH_BYTES) {
       const end = LENGTH_BYTES + this.#rest.readUInt32BE(0);
       if (this.#rest.length < end) return;
-      const [kind, id] = [this.#rest.readUInt8(LENGTH_BYTES), this.#rest.readBigUInt64BE(LENGTH_BYTES + 1)];
+      const kind = this.#rest.readUInt8(LENGTH_BYTES);
+      const id = this.#rest.readBigUInt64BE(LENGTH_BYTES + 1);
       const data = this.#rest.subarray(HEADER_BYTES, end);
       this.#rest = this.#rest.subarray(end);
       yield { kind, id, data };

@@ -35,7 +35,8 @@ export class ClientReplica {
 
   /** Moves to another state of the server. @param isWhole true if `rows` replace all that the client holds */
   advance(state: ServerState, rows: ServerRows, isWhole: boolean): void {
-    let [local, changed] = [this.#local, rows];
+    let local = this.#local;
+    let changed = rows;
     if (!equalPlain(state.hidden, local.hidden)) {
       if (!isWhole) changed = new Map([...local.serverRows(), ...rows]);
       local = new LocalStore(this.#options, state.hidden);
@@ -48,7 +49,8 @@ export class ClientReplica {
     local.store.together(() => {
       if (isRerun) local.rewind(changed);
       if (isRerun) this.#shown = [];
-      [this.#local, this.state] = [local, state];
+      this.#local = local;
+      this.state = state;
       // A restore can take commands back. Only a state that arrives after their outcome shows that.
       this.#queue.settle(({ acceptedAt }) => acceptedAt!.lineage !== state.position.lineage);
       this.showCommands();

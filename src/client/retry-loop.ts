@@ -62,10 +62,14 @@ export class RetryLoop {
 
   async #run(): Promise<void> {
     const controller = (this.#controller = new AbortController());
-    [this.#phase, this.#hasWork] = ['running', true];
+    this.#phase = 'running';
+    this.#hasWork = true;
     const isCurrent = (): boolean => this.#controller === controller;
     const heard = (): void => this.#after(SILENCE_MS_MAX, () => controller.abort());
-    const succeeded = (): void => void ([this.#failures, this.problem] = [0, undefined]);
+    const succeeded = (): void => {
+      this.#failures = 0;
+      this.problem = undefined;
+    };
     try {
       // Calls of the same turn share a request.
       await Promise.resolve();

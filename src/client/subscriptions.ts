@@ -97,12 +97,14 @@ export class Subscriptions {
     if (state?.subscriptions !== this.#state?.subscriptions)
       this.#indexes = new Map(state?.subscriptions.map(({ key }, i) => [key, i]));
     const isNewStore = store !== this.#store;
-    [this.#store, this.#state] = [store, state];
+    this.#store = store;
+    this.#state = state;
     const lives = [...this.#entries.values()].flatMap(({ live }) => live ?? []);
     if (isNewStore) for (const live of lives) this.#follow(live);
     for (const live of lives) {
       if (live.results.hasError) continue;
-      const [last, next] = [live.results.value, this.#resultOf(live.query.key, () => live.value)];
+      const last = live.results.value;
+      const next = this.#resultOf(live.query.key, () => live.value);
       const value = equalPlain(last.value, next.value) ? last.value : next.value;
       if (value !== last.value || next.isLoading !== last.isLoading) live.results.next({ ...next, value });
     }

@@ -71,7 +71,8 @@ async function problemIn(response: Response): Promise<Problem> {
 
 /** The complete lines of a body, as they arrive together. A last line without its end was cut off. */
 export async function* linesOf(body: ReadableStream<Uint8Array>): AsyncGenerator<readonly string[]> {
-  const [reader, decoder] = [body.getReader(), new TextDecoder()];
+  const reader = body.getReader();
+  const decoder = new TextDecoder();
   let rest = '';
   try {
     for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {

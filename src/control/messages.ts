@@ -41,7 +41,8 @@ export const SOCKET_NAME = 'control.sock';
 
 /** The path of a socket in a data folder, relative to the working folder if that is shorter. */
 export function socketPath(dir: string, name = SOCKET_NAME): string {
-  const [absolute, short] = [resolve(dir, name), relative('', join(dir, name))];
+  const absolute = resolve(dir, name);
+  const short = relative('', join(dir, name));
   const path = short.length < absolute.length ? short : absolute;
   if (Buffer.byteLength(path) <= PATH_BYTES_MAX) return path;
   const message = `the path ${path} is too long for a socket: change to the data folder or one above it first`;

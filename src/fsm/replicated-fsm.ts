@@ -135,7 +135,8 @@ export class ReplicatedFsm {
       const fields = { requested: index, head: appliedIndex };
       throw new MemoirError('OffsetInFuture', `index ${index} is not applied: the newest is ${appliedIndex}`, fields);
     }
-    let [low, high] = [floor - 1, head];
+    let low = floor - 1;
+    let high = head;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
       if (metaOf(this.#store.batch(middle))!.index <= index) low = middle;

@@ -131,7 +131,8 @@ export function changedFields(before: Row | undefined, after: Row | undefined): 
   return differentNames(before, after)
     .slice(0, FIELDS_MAX)
     .map((name) => {
-      const [old, next] = [valueOf(before, name), valueOf(after, name)];
+      const old = valueOf(before, name);
+      const next = valueOf(after, name);
       return {
         name: cutText(name, NAME_LENGTH),
         ...(old !== undefined && { before: cutter.value(old, 1) }),

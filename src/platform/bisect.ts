@@ -3,7 +3,8 @@
  * `end`, without asking, if there is none before it.
  */
 export function bisect(from: number, end: number, holds: (number: number) => boolean): number {
-  let [low, high] = [from, end];
+  let low = from;
+  let high = end;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     if (holds(middle)) high = middle;

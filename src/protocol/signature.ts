@@ -9,7 +9,8 @@ const encoder = new TextEncoder();
 export function signerOf(secret: Uint8Array): (text: string) => string {
   const key = new Uint8Array(BLOCK_BYTES);
   key.set(secret.length > BLOCK_BYTES ? sha256(secret) : secret);
-  const [inner, outer] = [key.map((byte) => byte ^ 0x36), key.map((byte) => byte ^ 0x5c)];
+  const inner = key.map((byte) => byte ^ 0x36);
+  const outer = key.map((byte) => byte ^ 0x5c);
   return (text) => toBase64Url(hashOf(outer, hashOf(inner, encoder.encode(text))));
 }
 

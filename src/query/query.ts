@@ -79,7 +79,8 @@ export function dataMembers(checked: unknown): Pick<Query, 'data' | 'key' | 'toJ
  */
 export function createQuery(selection: Selection, data: unknown): Query {
   const { order, limit, one } = selection;
-  const [find, resultOf] = [compileRows(selection), compileResult(selection)];
+  const find = compileRows(selection);
+  const resultOf = compileResult(selection);
   function query(view: object): unknown {
     const run = new Run(view);
     const results = find(run, [], selection.after).map((row) => resultOf(row, run));

@@ -23,7 +23,8 @@ export function rowReuser(): Reuse {
 
   function reuseItems(last: readonly unknown[], next: readonly unknown[]): readonly unknown[] {
     const known = next.map((item) => replacements.get(item as object) ?? item);
-    const [before, after] = [new Set(last), new Set(known)];
+    const before = new Set(last);
+    const after = new Set(known);
     const gone = new Map(last.filter((item) => !after.has(item)).map((item) => [textOf(item), item]));
     const items = next.map((item, i) => {
       if (before.has(known[i]) || !hasFields(item)) return known[i];

@@ -43,7 +43,8 @@ class SuspendedQuery {
     this.#settled = new Promise((resolve) => {
       const settle = (failure?: { readonly error: unknown }): void => {
         if (this.isLoaded) return;
-        [this.isLoaded, this.#failure] = [failure === undefined, failure];
+        this.isLoaded = failure === undefined;
+        this.#failure = failure;
         this.#endAfter(LOADED_MS);
         resolve();
       };

@@ -7,7 +7,8 @@ export function findDifference(a: unknown, b: unknown, path = ''): string | unde
   if (a instanceof Uint8Array && b instanceof Uint8Array)
     return a.length === b.length && a.every((byte, i) => byte === b[i]) ? undefined : at;
   if (Array.isArray(a) !== Array.isArray(b) || a instanceof Uint8Array !== b instanceof Uint8Array) return at;
-  const [one, other] = [fieldsOf(a), fieldsOf(b)];
+  const one = fieldsOf(a);
+  const other = fieldsOf(b);
   for (const name of new Set([...one.keys(), ...other.keys()])) {
     const inner = path === '' ? name : `${path}.${name}`;
     if (!one.has(name) || !other.has(name)) return inner;

@@ -66,7 +66,8 @@ export class FsmChecks {
   appliesInBatches(log: CommandLog): void {
     const entries = this.#entries(log);
     using machine = this.#create();
-    const [answers, hashes]: [unknown[], (string | undefined)[]] = [[], []];
+    const answers: unknown[] = [];
+    const hashes: (string | undefined)[] = [];
     for (const group of groups(log, entries)) {
       answers.push(...machine.applyBatch(group));
       hashes.push(...group.slice(1).map(() => undefined), machine.stateHash());
@@ -128,7 +129,8 @@ export class FsmChecks {
     using machine = this.#create();
     machine.applyBatch(entries.slice(0, cut));
     const snapshot = machine.snapshot();
-    const [index, hash] = [machine.appliedIndex, machine.stateHash()];
+    const index = machine.appliedIndex;
+    const hash = machine.stateHash();
     const later = whileApplying ? entries.slice(cut) : [];
     for (const entry of later.splice(0, Math.ceil(later.length / 2))) machine.apply(entry);
     const chunks = async function* (): AsyncGenerator<Uint8Array> {
@@ -172,7 +174,8 @@ export class FsmChecks {
 
   #entries(log: CommandLog): readonly Entry[] {
     using machine = this.#create();
-    let [index, at] = [0, 0];
+    let index = 0;
+    let at = 0;
     return log.map(({ name, input, gap, later, data }) => {
       index += this.#gaps ? 1 + gap : 1;
       at += later;
@@ -187,7 +190,8 @@ export class FsmChecks {
 }
 
 function applyAll(machine: AnyFsm, entries: readonly Entry[], afterEach?: () => void): Results {
-  const [answers, hashes]: [unknown[], string[]] = [[], []];
+  const answers: unknown[] = [];
+  const hashes: string[] = [];
   for (const entry of entries) {
     answers.push(machine.apply(entry));
     hashes.push(machine.stateHash());
@@ -200,7 +204,8 @@ function applyAll(machine: AnyFsm, entries: readonly Entry[], afterEach?: () => 
 function assertSameResults(entries: readonly Entry[], actual: Results, expected: Results): void {
   for (const [i, { index }] of entries.entries()) {
     assertEqual(`the answer to entry ${index}`, actual.answers[i], expected.answers[i]);
-    const [a, b] = [actual.hashes[i], expected.hashes[i]];
+    const a = actual.hashes[i];
+    const b = expected.hashes[i];
     if (a !== undefined && b !== undefined) assertEqual(`the state after entry ${index}`, a, b);
   }
 }

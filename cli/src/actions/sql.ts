@@ -21,7 +21,8 @@ export async function runSql(terminal: Terminal, dir: string, statement: string,
     const rows = prepared.rows(view, options.maxSteps);
     const names = prepared.columns.map(({ name }) => name);
     if (options.json !== true) return void (await printTable(terminal, names, cellsOf(rows)));
-    const [lines, toJson] = [new LineWriter(terminal), jsonRow(prepared.columns)];
+    const lines = new LineWriter(terminal);
+    const toJson = jsonRow(prepared.columns);
     for (const row of rows) await lines.line(toJson(row));
     await lines.end();
   });

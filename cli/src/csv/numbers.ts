@@ -43,7 +43,8 @@ export function isAmbiguous(given: string, separator: string): boolean {
 /** The decimal mark that a number such as 1,234.50 or 0,5 shows; undefined if it fits both or neither. */
 export function decimalMarkOf(given: string): NumberStyle['decimal'] {
   const digits = given.trim().replace(/^[+\u2212-]/, '');
-  const [fitsPoint, fitsComma] = [POINT.test(digits), COMMA.test(digits)];
+  const fitsPoint = POINT.test(digits);
+  const fitsComma = COMMA.test(digits);
   if (fitsPoint === fitsComma) return undefined;
   return fitsPoint ? 'point' : 'comma';
 }

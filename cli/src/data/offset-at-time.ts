@@ -2,7 +2,8 @@ import type { FollowedLog } from 'memoir/log';
 
 /** The offset of the last batch until a time; one below the floor if all are later. It reads a few batches only. */
 export async function offsetAtTime(log: FollowedLog, time: number): Promise<number> {
-  let [low, high] = [log.floor, log.head + 1];
+  let low = log.floor;
+  let high = log.head + 1;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     for await (const { body } of log.read(middle, middle)) {

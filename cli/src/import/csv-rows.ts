@@ -39,7 +39,8 @@ export async function* csvRows(file: InputFile, table: TableSchema, style: CsvSt
   let done = header.skipped;
   // It takes the CSV library three times as long to tell which cells have quotes, and few files need to know.
   for (const hasQuotes of [false, true]) {
-    let [index, line] = [0, 1];
+    let index = 0;
+    let line = 1;
     for await (const record of records(file, header.separator, hasQuotes)) {
       if (index++ >= done) {
         if (!hasQuotes && reader.needsQuotes(record)) break;

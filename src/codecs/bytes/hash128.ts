@@ -26,7 +26,10 @@ export function hash128(bytes: Uint8Array, seed = 0): Uint8Array {
 export function hash128Into(bytes: DataView, length: number, words: Uint32Array, seed = 0): void {
   const whole = length & ~(BLOCK_BYTES - 1);
   for (let i = 0; i < BLOCK_BYTES; i += 4) bytes.setInt32(length + i, 0);
-  let [a, b, c, d] = [seed, seed, seed, seed];
+  let a = seed;
+  let b = seed;
+  let c = seed;
+  let d = seed;
   for (let at = 0; at < whole; at += BLOCK_BYTES) {
     a = (Math.imul(rotate(a ^ first(bytes.getInt32(at, true)), 19) + b, 5) + 0x561ccd1b) | 0;
     b = (Math.imul(rotate(b ^ second(bytes.getInt32(at + 4, true)), 17) + c, 5) + 0x0bcaa747) | 0;

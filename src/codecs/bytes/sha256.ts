@@ -33,7 +33,8 @@ export function sha256(message: Uint8Array): Uint8Array {
 function schedule(message: DataView, at: number): void {
   for (let i = 0; i < 16; i++) words[i] = message.getInt32(at + i * 4);
   for (let i = 16; i < 64; i++) {
-    const [x, y] = [words[i - 15]!, words[i - 2]!];
+    const x = words[i - 15]!;
+    const y = words[i - 2]!;
     const sigma0 = rotate(x, 7) ^ rotate(x, 18) ^ (x >>> 3);
     const sigma1 = rotate(y, 17) ^ rotate(y, 19) ^ (y >>> 10);
     words[i] = words[i - 16]! + sigma0 + words[i - 7]! + sigma1;
@@ -41,7 +42,14 @@ function schedule(message: DataView, at: number): void {
 }
 
 function compress(hash: Int32Array, rounds: Int32Array): void {
-  let [a, b, c, d, e, f, g, h] = [hash[0]!, hash[1]!, hash[2]!, hash[3]!, hash[4]!, hash[5]!, hash[6]!, hash[7]!];
+  let a = hash[0]!;
+  let b = hash[1]!;
+  let c = hash[2]!;
+  let d = hash[3]!;
+  let e = hash[4]!;
+  let f = hash[5]!;
+  let g = hash[6]!;
+  let h = hash[7]!;
   for (let i = 0; i < 64; i++) {
     const t1 = h + (rotate(e, 6) ^ rotate(e, 11) ^ rotate(e, 25)) + ((e & f) ^ (~e & g)) + rounds[i]! + words[i]!;
     const t2 = (rotate(a, 2) ^ rotate(a, 13) ^ rotate(a, 22)) + ((a & b) ^ (a & c) ^ (b & c));

@@ -79,7 +79,8 @@ function converterOf(mapping: SchemaMapping, first: EventRow): Convert {
   const { id, writer } = storedEventOf(mapping, first);
   const now = mapping.eventWithId(id);
   if (now === undefined) {
-    const [type, convert] = [mapping.spareName('events', id), toIds(writer)];
+    const type = mapping.spareName('events', id);
+    const convert = toIds(writer);
     return (row, unknown) => ({ row: { ...row, type, data: convert(row.data, unknown) }, unknown: [] });
   }
   if (now.version < writer.version) return () => refuseNewer(now, writer.version);

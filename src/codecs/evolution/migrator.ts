@@ -75,7 +75,8 @@ function finisher(result: PlacedDefinition, reader: PlacedDefinition, { name, no
     fields.some((field) => field.dropped !== undefined || hasDrops(field.fields));
   const isAsDefined =
     isOnlyDefinition && isUnchanged(result, reader) && !reader.hasFieldHistory && !hasDrops(reader.identity.fields);
-  const [strict, keeping] = [fromIds(reader, { refusesForeignFields: true }), fromIds(reader)];
+  const strict = fromIds(reader, { refusesForeignFields: true });
+  const keeping = fromIds(reader);
   return ({ row, unknown }: ConvertedRow): ConvertedRow => {
     try {
       // Without the other names that the argument of the step had, which it may have returned.

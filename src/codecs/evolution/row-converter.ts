@@ -17,7 +17,8 @@ export type ConvertRow = (row: Row, unknown: readonly UnknownValue[], origin?: E
 export function rowConverter(mapping: SchemaMapping, writer: PlacedDefinition, now: CurrentRowSchema): ConvertRow {
   const reader = mapping.asDefined(now);
   if (writer.version < now.version) return migrator(mapping, writer, now);
-  const [first, second] = [toIds(writer), fromIds(reader)];
+  const first = toIds(writer);
+  const second = fromIds(reader);
   return (row, unknown) => {
     try {
       return second(first(row, unknown));

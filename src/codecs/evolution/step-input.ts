@@ -33,7 +33,8 @@ export function stepInput(
   const last = found === undefined ? source : new PlacedDefinition({ ...found, identity, release: Infinity });
   // A release can move a field by a step and drop it. Later drops must not change what the step has computed.
   const [next] = versions.filter((one) => one.version > version).sort((a, b) => a.since - b.since);
-  const [first, second] = [toIds(source), fromIds(last, { dropsBefore: next?.since ?? Infinity, isLenient: true })];
+  const first = toIds(source);
+  const second = fromIds(last, { dropsBefore: next?.since ?? Infinity, isLenient: true });
   const isAsShown = isStored && isUnchanged(source, last) && !last.hasFieldHistory;
   // The step may have been written for a version of memoir that gave it all stored fields.
   const isOlderThanRecord = history.releases.slice(0, next?.since).every(({ isInferred }) => isInferred);

@@ -34,7 +34,8 @@ export function unknownTable(mapping: SchemaMapping, stored: TableSchema): Unkno
   const primaryKey = stored.primaryKey.map((field) => writer.idsAt(writer.root.fields.get(field)!).at(-1)!);
   const fields = primaryKey.map((field) => ({ name: field, shape: { kind: 'plain' }, optional: false }) as const);
   const row: RecordShape = { kind: 'record', name: 'Row', fields };
-  const [first, second] = [toIds(writer), fromIds(new PlacedDefinition({ row, version, identity, release, ids: {} }))];
+  const first = toIds(writer);
+  const second = fromIds(new PlacedDefinition({ row, version, identity, release, ids: {} }));
   const general = { schema: { ...stored, name, primaryKey, row: withUnknownField(row) }, ids: ownId };
   const own = { schema: { ...stored, name }, ids: { ...ownId, ...fieldIds } };
   return {

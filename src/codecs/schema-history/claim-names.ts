@@ -71,7 +71,8 @@ export function claimNames<I extends Identity>(
     // An older version of memoir may have written the name in both of its meanings.
     const mayMerge = isRoot(own.identity) || !isHandedOn(one.name) || !staying.includes(one);
     for (const alias of one.aliases.filter((name) => !hasName(own.identity, name))) {
-      const [other, taken] = [free(alias), findNamed(all, alias)];
+      const other = free(alias);
+      const taken = findNamed(all, alias);
       if (other !== undefined && mayMerge) {
         mergeIdentities(other, own.identity, siblings.history, siblings.prefix);
         all.splice(all.indexOf(other), 1);

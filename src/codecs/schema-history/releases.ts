@@ -170,7 +170,8 @@ function withTable(placed: RecordedRelease, table: Definitions['tables'][number]
 function changeOfMeaning(before: RecordedRelease, after: RecordedRelease): string | undefined {
   if (after.history.merges > before.history.merges) return 'a newer release has merged two names that both had data';
   for (const name of Object.keys({ ...before.ids, ...after.ids })) {
-    const [old, next] = [before.ids[name] ?? {}, after.ids[name] ?? {}];
+    const old = before.ids[name] ?? {};
+    const next = after.ids[name] ?? {};
     const path = Object.keys({ ...old, ...next }).find((one) => old[one] !== next[one]);
     if (path !== undefined) return `a newer release has dropped ${name.slice(name.indexOf('.') + 1)}${path}`;
   }

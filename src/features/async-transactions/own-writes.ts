@@ -99,7 +99,8 @@ export class OwnWrites {
 
   undoTo(mark: Mark): void {
     this.engine.rollback(mark.savepoint);
-    [this.tx.bytes, this.tx.changes] = [mark.bytes, mark.changes];
+    this.tx.bytes = mark.bytes;
+    this.tx.changes = mark.changes;
     this.#forgetSince(mark);
   }
 

@@ -32,7 +32,8 @@ function checkTable(table: TableState, floor: number): void {
 function checkRows(table: TableState): void {
   const { rows, rowSize } = table;
   const { free, deleted, hashed } = table.slots;
-  let [live, bytes] = [0, 0];
+  let live = 0;
+  let bytes = 0;
   for (const [slot, row] of rows.entries()) {
     assert(table.newestWrite(slot) === -1, 'no slot refers to the rollback log after its transaction');
     if (row === undefined) continue;
@@ -52,7 +53,8 @@ function checkRows(table: TableState): void {
 
 /** Throws if the old versions of a table's rows are out of order, or differ from its counts. */
 function checkVersions(table: TableState): void {
-  let [kept, deleted] = [0, 0];
+  let kept = 0;
+  let deleted = 0;
   for (const [slot, row] of table.rows.entries()) {
     const versions = table.versionsOf(slot);
     for (let i = 1; i < versions.length; i++)

@@ -36,7 +36,8 @@ export function* partitionEntries(partition: HistoryPartition<unknown>): Generat
     const { lifetimes, slots } = leaf.columns;
     for (let i = 0; i < leaf.count; i++) {
       const at = leaf.start + i;
-      const [added, removed] = [lifetimes[2 * at]!, lifetimes[2 * at + 1]!];
+      const added = lifetimes[2 * at]!;
+      const removed = lifetimes[2 * at + 1]!;
       yield { key: partition.keyAt(leaf, i), slot: slots[at]!, added, removed };
     }
   }
@@ -46,7 +47,8 @@ export function* partitionEntries(partition: HistoryPartition<unknown>): Generat
 export function* queueEntries<S>(queue: Queue<S>): Generator<Removal<S>> {
   for (const chunk of queue.chunks) {
     for (let at = chunk.start; at < chunk.end; at++) {
-      const [added, removed] = [chunk.entries.addedAt(at), chunk.times[2 * at]!];
+      const added = chunk.entries.addedAt(at);
+      const removed = chunk.times[2 * at]!;
       if (added < removed) yield { source: chunk.sources[at]!, slot: chunk.entries.refs[at]!, added, removed };
     }
   }
@@ -100,7 +102,9 @@ export function checkPartition(partition: HistoryPartition<unknown>): void {
 }
 
 export function checkQueue<S>(queue: Queue<S>): void {
-  let [length, visible, before] = [0, 0, -Infinity];
+  let length = 0;
+  let visible = 0;
+  let before = -Infinity;
   for (const chunk of queue.chunks) {
     for (let at = chunk.start; at < chunk.end; at++) {
       const [removed, since] = chunk.times.subarray(2 * at) as unknown as [number, number];

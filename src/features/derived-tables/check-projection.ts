@@ -69,7 +69,8 @@ function compareWithFold(
   for (const batch of batches) state.buildFold(batch);
   const version = retention.versions.at(log.head);
   for (const name of definition.tables.keys()) {
-    const [table, again] = [engine.tables.get(name)!, state.engine.tables.get(name)!];
+    const table = engine.tables.get(name)!;
+    const again = state.engine.tables.get(name)!;
     for (const stored of rowsOf(table, owner)) {
       const folded = again.rowByKey(table.keyOf(stored));
       if (!isClose(stored, folded)) return { table, stored, folded };

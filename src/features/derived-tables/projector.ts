@@ -75,7 +75,8 @@ export class Projector {
       (one) => before.find(({ definition }) => definition === one) ?? runnable(one, this.#settings, this.#onRead),
     );
     return () => {
-      [this.#all, this.#replacements] = [before, pending];
+      this.#all = before;
+      this.#replacements = pending;
     };
   }
 
@@ -86,7 +87,8 @@ export class Projector {
 
   /** Undoes the replacements after an offset, because their batches were discarded. */
   goBack(head: number): void {
-    [this.#all, this.#replacements] = [this.#allAt(head), []];
+    this.#all = this.#allAt(head);
+    this.#replacements = [];
   }
 
   #allAt(head: number): readonly Runnable[] {
@@ -146,7 +148,8 @@ export class Projector {
     const changes = this.#fold(tx, own, events);
     if (purityCheckEvery === 0 || offset % purityCheckEvery !== 0) return changes;
     engine.rollback(savepoint);
-    [tx.bytes, tx.changes] = [bytes, count];
+    tx.bytes = bytes;
+    tx.changes = count;
     const again = this.#fold(tx, own, events);
     if (!equalPlain(changes, again)) throw notRepeatable(offset, changes, again);
     return again;

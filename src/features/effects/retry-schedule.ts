@@ -24,7 +24,8 @@ export class RetrySchedule {
 
   add(delivery: QueuedDelivery, ms: number): void {
     const until = platform.elapsed() + ms;
-    let [low, high] = [0, this.#waiting.length];
+    let low = 0;
+    let high = this.#waiting.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#waiting[middle]!.until > until) low = middle + 1;

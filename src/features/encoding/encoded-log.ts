@@ -116,7 +116,8 @@ export class EncodedLog extends MemoryLog {
    */
   *erase(change: (batch: AnyBatch) => AnyBatch, mayChange: (bytes: Uint8Array) => boolean): Generator<undefined> {
     for (const segment of this.#segmentNumbers()) {
-      const [encoded, stored] = [this.#encoded.get(segment), this.segments.get(segment)];
+      const encoded = this.#encoded.get(segment);
+      const stored = this.segments.get(segment);
       // A segment that is being encoded is encoded again.
       this.#encoding = undefined;
       this.#bytes.delete(segment);

@@ -66,7 +66,8 @@ export function encodingSettings(
 ): Omit<EncodingSettings, 'definitions' | 'events' | 'projections' | 'stateHash' | 'releases'> {
   if (typeof codec !== 'object' || typeof (codec as Partial<ByteCodec> | null)?.coder !== 'function')
     throw invalid('codec', `must be \`avro\` from memoir/avro, or left out for JSON, got ${show(codec)}`);
-  const [unknownFields, skippedEvents] = [new TablesWithUnknownFields(), new SkippedEvents()];
+  const unknownFields = new TablesWithUnknownFields();
+  const skippedEvents = new SkippedEvents();
   return { codec, migrate: copyGraph(migrate), drop: checkDrop(drop, definitions), unknownFields, skippedEvents };
 }
 

@@ -119,7 +119,10 @@ export class LoggedStream {
     let { version } = this.#log;
     let count = 0;
     for (let next = reverse ? to : from; count < limit && next >= from && next <= to; count++) {
-      if (version !== this.#log.version) [batch, version] = [undefined, this.#log.version];
+      if (version !== this.#log.version) {
+        batch = undefined;
+        version = this.#log.version;
+      }
       this.#assertAvailable(next);
       const location = this.#locate(next, reverse);
       if (location === undefined || location.position < from || location.position > to) return;

@@ -58,7 +58,8 @@ export class StreamIndex implements EventIndex {
     const gone = new Set([...this.#byName.keys()].filter(isGone));
     if (gone.size === 0) return;
     const kept = [...this.#order.keys()].filter((i) => i >= this.#start && !gone.has(this.#order[i]!));
-    [this.#order, this.#offsets] = [kept.map((i) => this.#order[i]!), kept.map((i) => this.#offsets[i]!)];
+    this.#order = kept.map((i) => this.#order[i]!);
+    this.#offsets = kept.map((i) => this.#offsets[i]!);
     this.#start = 0;
     for (const stream of gone) this.#byName.delete(stream);
   }

@@ -150,13 +150,15 @@ export class Expirer {
       const table = engine.tables.get(expiring.name)!;
       for (const slot of dueSlots(expiring, table, engine.tables, time)) {
         if (isPortion && (deleted.changes >= ROWS_MAX || deleted.bytes >= BYTES_MAX)) break;
-        [tx.bytes, tx.changes] = [0, 0];
+        tx.bytes = 0;
+        tx.changes = 0;
         this.#delete(tx, table, slot);
         deleted.bytes += tx.bytes;
         deleted.changes += tx.changes;
       }
     }
-    [tx.bytes, tx.changes] = [bytes, changes];
+    tx.bytes = bytes;
+    tx.changes = changes;
     tx.housekeeping = { writes: isPortion ? 0 : engine.savepoint, bytes: deleted.bytes };
     tx.readSet = this.guard(tx.version);
   }
@@ -176,7 +178,8 @@ export class Expirer {
     } catch (cause) {
       if (isStackFull(cause)) throw tx.abort(cause);
       tx.engine.rollback(savepoint);
-      [tx.bytes, tx.changes] = [0, 0];
+      tx.bytes = 0;
+      tx.changes = 0;
       const stuck = { table, key, row, cause };
       this.#stuck.push(stuck);
       if (this.#reported.has(row)) return;

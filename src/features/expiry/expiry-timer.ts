@@ -71,7 +71,8 @@ export class ExpiryTimer implements Listener {
     const end = Math.max(next <= committer.lastAt ? now : next, this.#resumeAt);
     if (end >= this.#end) return;
     this.#cancel();
-    [this.#setAt, this.#end] = [now, end];
+    this.#setAt = now;
+    this.#end = end;
     const ms = Math.max(0, end - now) + this.#spreadMs;
     this.#cancel = platform.after(Math.min(ms, CHECK_MS), this, (timer) => void timer.#run());
   }

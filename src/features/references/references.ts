@@ -70,7 +70,8 @@ function byTableAndName(a: TableReference, b: TableReference): number {
 /** True if two versions of a row refer to the same row. */
 export function isSameReference({ fields }: TableReference, a: Row, b: Row): boolean {
   return fields.every((field) => {
-    const [x, y] = [getOwn(a, field), getOwn(b, field)];
+    const x = getOwn(a, field);
+    const y = getOwn(b, field);
     return x === y || (x instanceof Date && y instanceof Date && x.getTime() === y.getTime());
   });
 }

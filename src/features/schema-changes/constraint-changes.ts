@@ -42,7 +42,8 @@ function storedTables(mapping: SchemaMapping): ReadonlyMap<string, StoredTable> 
   for (const old of mapping.written.tables) {
     const now = mapping.tableOf(old.name);
     if (now === undefined || now.isDerived === true) continue;
-    const [writer, reader] = [mapping.asWritten(old), mapping.asDefined(now)];
+    const writer = mapping.asWritten(old);
+    const reader = mapping.asDefined(now);
     const stored = Array.from(writer.root.fields.values(), (position) => writer.idAt(position));
     const fields = [...reader.root.fields.values()];
     const added = fields.filter((position) => !reader.idsAt(position).some((id) => stored.includes(id)));

@@ -43,12 +43,14 @@ export async function readState(
   trackDuplicates(engine);
   if (loaded !== undefined) metadata.reset(loaded);
   const rows = stateHash ? (loaded?.rows ?? new StateHash()) : undefined;
-  let [head, at] = [start, loaded?.at ?? -Infinity];
+  let head = start;
+  let at = loaded?.at ?? -Infinity;
   for await (const batch of readBatches(recovery, head + 1)) {
     if (rows !== undefined) hashChanges(rows, withReplacedRows(engine, batch));
     loadBatch(engine, batch);
     metadata.apply(batch);
-    [head, at] = [batch.offset, batch.at];
+    head = batch.offset;
+    at = batch.at;
   }
   engine.endTransaction();
   checkUniqueKeys(engine);

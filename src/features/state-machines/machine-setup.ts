@@ -59,7 +59,10 @@ export class MachineSetup {
     for (const [stream, head] of this.#parts.metadata.streams) {
       for (const part of this.#olderEventsOf(stream, head)) {
         const size = sizeOf(part);
-        if (bytes + size > PORTION_BYTES) [bytes, portions[portions.length]] = [0, []];
+        if (bytes + size > PORTION_BYTES) {
+          bytes = 0;
+          portions[portions.length] = [];
+        }
         portions.at(-1)!.push(part);
         bytes += size;
       }
@@ -74,13 +77,17 @@ export class MachineSetup {
     const { start, floor } = streamRow(rowsOf(engine), stream, head);
     const logged = openStream(stream, head, []);
     const from = Math.max(start, logged.floor);
-    let [to, bytes, events] = [floor - 1, 0, [] as EventRow[]];
+    let to = floor - 1;
+    let bytes = 0;
+    let events = [] as EventRow[];
     for (const event of logged.read({ from, to, reverse: true })) {
       events.push(streamState.rowOf(stream, event));
       bytes += sizeOf(events.at(-1));
       if (bytes < PORTION_BYTES) continue;
       yield { stream, from: event.position, to, events };
-      [to, bytes, events] = [event.position - 1, 0, []];
+      to = event.position - 1;
+      bytes = 0;
+      events = [];
     }
     if (from <= to) yield { stream, from, to, events };
   }

@@ -76,7 +76,8 @@ export class UpgradeRun {
           const result = body(tx);
           if (isThenable(result)) return result;
           // The limits are those of one transaction.
-          [open.bytes, open.changes] = [0, 0];
+          open.bytes = 0;
+          open.changes = 0;
         }
       } catch (error) {
         thrown.push(error);

@@ -59,7 +59,8 @@ export class IndexedStream implements ArchivedStream {
   #search(group: number, position: number, direction: 1 | -1): FoundEvent | undefined {
     this.#select(group);
     const isReached = (event: FoundEvent): boolean => direction * (event.position - position) >= 0;
-    let [low, high] = [0, this.#offsets.length];
+    let low = 0;
+    let high = this.#offsets.length;
     let nearest: FoundEvent | undefined;
     // If each batch has one event, the first guess is right.
     let guess = this.#last?.index ?? Math.min(high - 1, position - 1 - group * EVENTS_PER_KEY);
@@ -84,7 +85,9 @@ export class IndexedStream implements ArchivedStream {
     const state = this.#parts.state();
     if (group === this.#group && state === this.#state) return;
     this.#offsets = this.#parts.offsetsOf(group);
-    [this.#group, this.#state, this.#last] = [group, state, undefined];
+    this.#group = group;
+    this.#state = state;
+    this.#last = undefined;
   }
 
   /** Removes the offset if its batch has no such events: keys are hashes, and event types can have been dropped. */

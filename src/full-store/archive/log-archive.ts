@@ -118,7 +118,8 @@ export class LogArchive implements Archive, StoredBatches {
     if (isInMemory || retained.retainedFrom === log.floor) return log.offsetAt(time);
     const floor = retained.floorFor(pacer);
     const reader = this.reader(pacer);
-    let [low, high] = [floor, log.floor];
+    let low = floor;
+    let high = log.floor;
     while (low < high) {
       const middle = Math.floor((low + high) / 2);
       retained.checkBatch(middle, pacer);

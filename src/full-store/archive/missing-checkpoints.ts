@@ -68,7 +68,8 @@ async function fillGap(
   let spacing = spacingFor(Math.max(previous.bytes, next.bytes), sizes);
   for (let { offset } = previous; bytesBetween(offset, next.offset, sizes) >= GAP_FACTOR * spacing;) {
     await pacer.pause();
-    const [start, distance] = [offset, SPACING_FACTOR * spacing];
+    const start = offset;
+    const distance = SPACING_FACTOR * spacing;
     const target = bisect(start + 1, next.offset, (end) => bytesBetween(start, end, sizes) >= distance);
     if (bytesBetween(target, next.offset, sizes) < spacing) return;
     const bytes = await encodeStateAt(builder, target, pacer);

@@ -256,7 +256,8 @@ export class ProjectionFollower<S extends Tables>
   /** Builds a new state. If the source is restored in the meantime, the next turn builds it again. */
   async #rebuild(definition = this.#definition): Promise<void> {
     const before = { isOutdated: this.#isOutdated, definition: this.#definition };
-    [this.#isOutdated, this.#definition] = [false, definition];
+    this.#isOutdated = false;
+    this.#definition = definition;
     let built: StartState;
     try {
       built = await this.#start.build(definition, this.#closing.signal);

@@ -93,7 +93,9 @@ export class AppendTurns {
       this.#turnMs = Math.min(MEETING_MS, 2 * this.#turnMs);
       this.#turnAt = now;
     }
-    [this.#last, this.#lastAt, this.#appendingAt] = [process, now, -Infinity];
+    this.#last = process;
+    this.#lastAt = now;
+    this.#appendingAt = -Infinity;
     this.#isOver = endsTurn === true;
     this.#notify();
   }

@@ -239,7 +239,8 @@ export class BlockReceiver {
     const latest = await log.latest();
     if (await this.#reloadErased(latest)) return;
     const state = await readReplacement(parts, latest);
-    const [before, newest] = [log.newest!, latest.newest!];
+    const before = log.newest!;
+    const newest = latest.newest!;
     const isErased = latest.erasure !== log.erasure;
     log.moveTo(newest);
     queue.takeBack(() => new LogMoved(newest.index));

@@ -77,7 +77,9 @@ export class SnapshotSchedule {
   }
 
   startOver(): void {
-    [this.#appends, this.#batches, this.#bytes] = [0, 0, 0];
+    this.#appends = 0;
+    this.#batches = 0;
+    this.#bytes = 0;
   }
 
   /** Starts over, and measures the new snapshot while it is written. */

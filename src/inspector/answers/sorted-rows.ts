@@ -58,7 +58,8 @@ export async function sortedRows(
 /** Adds a row at its place, and drops the last one if there are too many. */
 function insert(first: Candidate[], added: Candidate, limit: number, order: (a: Key, b: Key) => number): void {
   if (first.length === limit && order(added.at, first.at(-1)!.at) > 0) return;
-  let [low, high] = [0, first.length];
+  let low = 0;
+  let high = first.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (order(first[middle]!.at, added.at) < 0) low = middle + 1;

@@ -57,7 +57,8 @@ export function setIcon(element: HTMLButtonElement, icon: keyof typeof ICONS, la
 
 /** A small line chart without axes. */
 export function sparkline(values: readonly number[], label: string): Element {
-  const [low, high] = [Math.min(0, ...values), Math.max(1, ...values)];
+  const low = Math.min(0, ...values);
+  const high = Math.max(1, ...values);
   const points = values.map((value, i) => {
     const x = (i * 100) / Math.max(1, values.length - 1);
     return `${x.toFixed(1)},${(19 - ((value - low) / (high - low)) * 18).toFixed(1)}`;

@@ -242,7 +242,8 @@ export class BlockReader implements ReadableLog {
 
   /** The index of the block that has an entry, or of the first block after it. */
   async #indexOf(offset: number): Promise<number> {
-    let [low, high] = [this.#firstIndex, this.newest!.index];
+    let low = this.#firstIndex;
+    let high = this.newest!.index;
     while (low < high) {
       const middle = Math.floor((low + high) / 2);
       if ((await readBlock(this.#store, middle)).head < offset) low = middle + 1;

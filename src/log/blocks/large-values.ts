@@ -51,7 +51,8 @@ export class LargeValues {
   /** Stores the parts of a value that has no name yet. */
   async putParts(chunks: Chunks, erasures: number): Promise<Description> {
     const parts = newPartsName();
-    let [count, bytes] = [0, 0];
+    let count = 0;
+    let bytes = 0;
     for await (const part of inParts(chunks, this.#store.bytesMax)) {
       const name = `${parts}/${count++}`;
       bytes += part.length;

@@ -59,7 +59,10 @@ export class BatchEncoder {
   /** Encodes a batch. The result is part of a larger buffer. */
   encode(batch: AnyBatch): Uint8Array {
     // Half a page is room for most batches. A page that has to grow is copied.
-    if (this.#end > PAGE_BYTES / 2) [this.#page, this.#end] = [new ByteWriter(PAGE_BYTES), 0];
+    if (this.#end > PAGE_BYTES / 2) {
+      this.#page = new ByteWriter(PAGE_BYTES);
+      this.#end = 0;
+    }
     const page = this.#page;
     page.at = this.#end;
     this.write(batch, page);

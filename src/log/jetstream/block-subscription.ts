@@ -32,7 +32,8 @@ export class BlockSubscription {
     const { client, subject } = this.#parts;
     const { connection } = client;
     if ((connection === this.#connection && platform.elapsed() < this.#renewAt) || connection.isClosed()) return;
-    [this.#connection, this.#renewAt] = [connection, Infinity];
+    this.#connection = connection;
+    this.#renewAt = Infinity;
     this.#subscription = connection.subscribe(subject, {
       callback: (error, message) => (error === null ? this.#receive(message) : this.#fail(error)),
     });

@@ -201,7 +201,8 @@ export class NatsClient {
 
   async #repeat<A>(call: NatsCall, attempt: (limitMs: number) => Promise<A>): Promise<A> {
     let endsAt = call.endsAt ?? platform.elapsed() + this.timeoutMs;
-    let [limitMs, waitMs] = [REPEATABLE_MS, RETRY_MS];
+    let limitMs = REPEATABLE_MS;
+    let waitMs = RETRY_MS;
     let reason: Error | undefined;
     for (;;) {
       if (call.signal.aborted) throw closed();

@@ -138,7 +138,10 @@ export class NatsLink {
   /** Instead of the library's pings, which do not count messages as signs of life. */
   async #watch(): Promise<void> {
     const { pingInterval = PING_MS, maxPingOut = SILENT_PINGS } = this.#options;
-    let [limit, silent, good, pongs] = [maxPingOut, 0, 0, 0];
+    let limit = maxPingOut;
+    let silent = 0;
+    let good = 0;
+    let pongs = 0;
     for (;;) {
       const { connection, lost } = this;
       const wasLost = lost.aborted;
@@ -156,7 +159,8 @@ export class NatsLink {
       [silent, good] = lost.aborted || received() > before ? [0, good + 1] : [silent + 1, 0];
       if (good >= GOOD_PINGS) limit = maxPingOut;
       if (silent < limit) continue;
-      [limit, silent] = [Math.max(maxPingOut, Math.min(2 * limit, SILENT_PINGS_MAX)), 0];
+      limit = Math.max(maxPingOut, Math.min(2 * limit, SILENT_PINGS_MAX));
+      silent = 0;
       await connection.reconnect().catch(() => undefined); // it rejects if it is closed
     }
   }
@@ -164,7 +168,8 @@ export class NatsLink {
   /** The library does not say why it cannot reconnect, and gives up for good if its credentials are refused twice. */
   async #replace(): Promise<void> {
     try {
-      const [old, fresh] = [this.#connection, await dial(this.#options)];
+      const old = this.#connection;
+      const fresh = await dial(this.#options);
       if (this.#closing.signal.aborted || !this.lost.aborted) return await fresh.close();
       this.#use(fresh);
       void this.#observe(fresh);

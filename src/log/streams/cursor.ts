@@ -144,7 +144,8 @@ export class Cursor {
     this.#epoch = this.#log.epoch;
     const previous = this.#lineage;
     const isDiscontinuous = !this.isInCurrentLog;
-    [this.#lineage, this.#discontinuities] = [lineage, this.#log.discontinuities];
+    this.#lineage = lineage;
+    this.#discontinuities = this.#log.discontinuities;
     // A stream without markers cannot report a gap, so it fails. If the log only skipped ahead, the next read throws
     // `OffsetCompacted` for the missing batches.
     if (this.#plan.progressEvery === undefined) {

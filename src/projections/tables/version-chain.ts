@@ -40,7 +40,8 @@ export class VersionChain<A> {
     let low = this.#start;
     let high = versions.length;
     if (low === high || version < versions[low]!) return undefined;
-    const [first, last] = [versions[low]!, versions[high - 1]!];
+    const first = versions[low]!;
+    const last = versions[high - 1]!;
     if (version >= last) return this.#values[high - 1];
     // Interpolation search, then galloping from there, then binary search.
     let middle = low + Math.floor(((high - 1 - low) * (version - first)) / (last - first));

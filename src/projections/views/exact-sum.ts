@@ -64,9 +64,11 @@ function addExactly(parts: readonly number[], value: number): readonly number[] 
 /** Rounds once, half to even, as Python's `fsum` does. */
 function rounded(parts: readonly number[]): number {
   let left = parts.length - 1;
-  let [total, lost] = [parts[left] ?? 0, 0];
+  let total = parts[left] ?? 0;
+  let lost = 0;
   while (left > 0 && lost === 0) {
-    const [big, small] = [total, parts[--left]!];
+    const big = total;
+    const small = parts[--left]!;
     total = big + small;
     lost = small - (total - big);
   }

@@ -222,7 +222,8 @@ export class ScanIterator implements RowIterator {
     this.#headEdits = index.tree.revision;
     this.#historyEdits = index.history.revision;
     if (!isPast) return;
-    const [low, high] = [seekTarget(rest.low), seekTarget(rest.high)];
+    const low = seekTarget(rest.low);
+    const high = seekTarget(rest.high);
     for (const partition of index.history.partitionsAt(version))
       this.#merge!.add(new HistoryCursor(partition, version, reverse, low, high));
   }

@@ -35,7 +35,8 @@ export function compileCondition<C = void>(condition: Condition, compileHas?: (l
       return (row, context) => !test(row, context);
     }
     case 'some': {
-      const [read, test] = [compilePath(condition.path), compile(condition.where)];
+      const read = compilePath(condition.path);
+      const test = compile(condition.where);
       return (row, context) => {
         const elements = read(row);
         return Array.isArray(elements) && elements.some((element) => test(element, context));

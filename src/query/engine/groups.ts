@@ -51,7 +51,8 @@ class Measured implements Accumulator {
       if (typeof value === 'bigint') this.#bigSum = (this.#bigSum ?? 0n) + BigInt(sign) * value;
       else this.#sum = addTo(this.#sum, value as number, sign);
     } else if (kind === 'countDistinct') {
-      const [counts, id] = [(this.#distinct ??= new Map<unknown, number>()), idOf(value)];
+      const counts = (this.#distinct ??= new Map<unknown, number>());
+      const id = idOf(value);
       const count = (counts.get(id) ?? 0) + sign;
       if (count === 0) counts.delete(id);
       else counts.set(id, count);
@@ -79,7 +80,8 @@ export function compileColumn(column: Column | undefined): (row: unknown, run: R
   if (column === undefined) return () => true;
   const [link, ...via] = column.via;
   if (link !== undefined) {
-    const [find, rest] = [compileRead({ ...link, limit: 1 }), compileColumn({ via, path: column.path })];
+    const find = compileRead({ ...link, limit: 1 });
+    const rest = compileColumn({ via, path: column.path });
     return compileLink(link, (run, key) => rest(find(run, key)[0], run));
   }
   const read = compilePath(column.path);

@@ -145,7 +145,8 @@ class Executor {
   /** The rows that meet the condition: of each sorted range, only those that can be within the limit. */
   #filter(ranges: readonly Iterable<Row>[], planned: Planned, { run, after, limit, visit }: Request): Row[] {
     const { plan, table } = planned;
-    const [test, terms] = [this.#test, this.#order.length];
+    const test = this.#test;
+    const terms = this.#order.length;
     const sorted = plan.kind === 'scan' ? plan.sorted.length : 0;
     const compareSorted = sorted > 0 && sorted < terms ? compileOrder(this.#order.slice(0, sorted)) : undefined;
     const seen = ranges.length > 1 ? new Set<Row>() : undefined;

@@ -51,7 +51,8 @@ export function compileLink<A>(
   { from }: Link,
   find: (run: Run, key: readonly KeyPart[] | undefined) => A,
 ): (row: unknown, run: Run) => A {
-  const [keyOf, first] = [compileKey(from), compilePath(from.slice(0, 1))];
+  const keyOf = compileKey(from);
+  const first = compilePath(from.slice(0, 1));
   return (row, run) => {
     const known = run.once(keyOf, newMap<A>);
     const id = from.length === 1 ? idOf(first(row)) : idOfAll(keyOf(row) ?? []);

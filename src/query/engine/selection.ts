@@ -20,8 +20,10 @@ export function compileRows(selection: Selection): FindRows {
   const { group, order } = selection;
   const find = compileRead(readOf(selection));
   if (group === undefined) return find;
-  const [groupsOf, having] = [compileGroups(group, find), compileCondition(group.having)];
-  const [compare, isAfter] = [compileOrder(order), compileAfter(order)];
+  const groupsOf = compileGroups(group, find);
+  const having = compileCondition(group.having);
+  const compare = compileOrder(order);
+  const isAfter = compileAfter(order);
   return (run, key, after, limit = selection.limit) => {
     const groups = groupsOf(run, key).map((one) => groupRow(group, one));
     const kept = groups.filter((row) => having(row) && (after === undefined || isAfter(row, after)));
@@ -54,7 +56,8 @@ export function compileResult(selection: Selection): (row: Row, run: Run) => Row
 
 /** Compiles a whole selection. Its result is a list, or with `one` a row or null. */
 export function compileSelection(selection: Selection): (run: Run, key?: Key) => unknown {
-  const [find, resultOf] = [compileRows(selection), compileResult(selection)];
+  const find = compileRows(selection);
+  const resultOf = compileResult(selection);
   return (run, key) => {
     const rows = find(run, key, selection.after);
     if (!selection.one) return rows.map((row) => resultOf(row, run));

@@ -28,7 +28,8 @@ export class Extreme implements Accumulator {
   }
 
   add(value: unknown, sign: 1 | -1): void {
-    const [values, counts] = [this.#values, this.#counts];
+    const values = this.#values;
+    const counts = this.#counts;
     if (value === null) return;
     if (!this.#isComplete && (values.length === 0 || this.#compare(value, values.at(-1)) > 0)) return;
     const at = positionOf(values, value, this.#compare);
@@ -45,7 +46,9 @@ export class Extreme implements Accumulator {
 
   /** Starts again from the values of all rows, and keeps more of them, so that this becomes ever rarer. */
   refill(all: readonly unknown[]): void {
-    [this.#values, this.#counts, this.#isComplete] = [[], [], true];
+    this.#values = [];
+    this.#counts = [];
+    this.#isComplete = true;
     this.#capacity *= GROWTH;
     // In this order, each value is appended or ignored.
     for (const value of all.toSorted(this.#compare)) this.add(value, 1);

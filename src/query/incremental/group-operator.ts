@@ -124,7 +124,8 @@ export class GroupOperator extends Operator<GroupWindow> {
 
   /** Replaces the items of changed groups. */
   #publish(window: GroupWindow, changed: Iterable<LiveGroup>): void {
-    const [removed, added]: [Item[], Item[]] = [[], []];
+    const removed: Item[] = [];
+    const added: Item[] = [];
     for (const group of changed) {
       const { id, key, accumulators, item } = group;
       const exists = accumulators.at(-1)!.result() !== 0 || key.length === 0;

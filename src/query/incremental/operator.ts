@@ -49,7 +49,8 @@ export abstract class Operator<W extends Window = Window> {
     run: Run,
   ) {
     const { key, order, after, where } = selection;
-    const [compare, isAfter] = [compileOrder(order), compileAfter(order)];
+    const compare = compileOrder(order);
+    const isAfter = compileAfter(order);
     this.compare = (a, b) => compare(a.row, b.row);
     this.limit = selection.limit;
     this.tracker = new Tracker(scope, selection, columns, run);

@@ -36,8 +36,10 @@ export function changesBetween(
   for (let from = 0, to = 0; from < old.length || to < now.length;) {
     const a = old[from];
     const b = now[to];
-    if (a === b) [from, to] = [from + 1, to + 1];
-    else if (a && b && Object.is(a.id, b.id)) noteContent(from++, to++);
+    if (a === b) {
+      from = from + 1;
+      to = to + 1;
+    } else if (a && b && Object.is(a.id, b.id)) noteContent(from++, to++);
     else if (a && (!b || compare(a, b) < 0)) left.set(a.id, from++);
     else entered.push(to++);
   }

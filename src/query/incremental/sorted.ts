@@ -5,7 +5,8 @@ const SPLICES_MAX = 100;
 
 /** The position of the first item that is not less than the given one. */
 export function positionOf<A>(list: readonly A[], item: A, compare: Comparator<A>): number {
-  let [low, high] = [0, list.length];
+  let low = 0;
+  let high = list.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (compare(list[middle]!, item) < 0) low = middle + 1;

@@ -118,7 +118,8 @@ function trackLink(
   return (step) => {
     const rows: unknown[] = [];
     for (const { before, after } of tracker.take(step).values()) {
-      const [old, now] = [visible(before, step.before), visible(after, step.after)];
+      const old = visible(before, step.before);
+      const now = visible(after, step.after);
       if (equalPlain(old, now)) continue;
       if (old !== false) rows.push(before);
       if (now !== false) rows.push(after);

@@ -69,7 +69,8 @@ function statedRelation(catalog: Catalog, scope: Scope, given: unknown, path: st
   const { table, on, one } = given as Readonly<Record<string, unknown>>;
   const target = lookUp(catalog, 'table', table, `${path}.table`);
   const pairs = entriesOf(on, `${path}.on`);
-  const [from, key] = [pairs.map(([field]) => field), pairs.map(([, field]) => field as string)];
+  const from = pairs.map(([field]) => field);
+  const key = pairs.map(([, field]) => field as string);
   const isKey = (owner: Scope, field: string, at: string): boolean => {
     const found = fieldOf(owner, field, at);
     return found.path.length === 1 && !typesOf(found.scope).some((type) => /^(bytes|object)/.test(type));

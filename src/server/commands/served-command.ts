@@ -33,7 +33,9 @@ export class ServedCommand {
     let convert: ReadInput = check;
     let oldest = version;
     for (let upcast = upcasts[oldest - 1]; upcast !== undefined; upcast = upcasts[oldest - 1]) {
-      const [read, rest, { to }] = [inputReader(upcast), convert, upcast];
+      const read = inputReader(upcast);
+      const rest = convert;
+      const { to } = upcast;
       const fromHere: ReadInput = (input) => rest(to(input as never));
       this.#readers.set(--oldest, (input) => fromHere(read(input)));
       convert = fromHere;

@@ -77,7 +77,8 @@ function logRoute({ store, policy }: ReadParts, contents: Contents): Route {
       const unknown = asked.find((one) => !names.includes(one));
       if (unknown !== undefined) throw badRequest(filter, `${unknown} is unknown`);
       const selected = new Set(asked.length > 0 ? asked : names);
-      const [rights, metaNames] = [new Rights(policy, context.user), policy.metaNames(context.user)];
+      const rights = new Rights(policy, context.user);
+      const metaNames = policy.metaNames(context.user);
       const messages = followLog(store, startOf(store, context), context.signal, (batch) => {
         const items = store.read((now) => visibleIn(batch, selected, rights, now));
         return items.length > 0 ? { at: batch.at, meta: visibleMeta(batch.meta, metaNames), [name]: items } : undefined;

@@ -73,7 +73,8 @@ export class Channel {
     const results: string[] = [];
     this.#slots.forEach((slot, subscription) => {
       if (!isNew(slot)) return;
-      const [problem, { result }] = [problemOf(slot), slot as Subscription];
+      const problem = problemOf(slot);
+      const { result } = slot as Subscription;
       if (problem !== undefined) errors += NDJSON.write({ type: 'error', subscription, problem } as SyncError);
       else if (result !== undefined) results.push(`"${subscription}":${result}`);
     });

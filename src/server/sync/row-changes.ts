@@ -19,9 +19,11 @@ type Find = (id: string) => EncodedRow | undefined;
 
 /** The members `put` and `delete` of an update, each with a leading comma; empty if no row differs. */
 function membersOf(ids: readonly Iterable<string>[], findOld: Find, findNew: Find): string {
-  const [put, deleted] = [new ByTable(), new ByTable()];
+  const put = new ByTable();
+  const deleted = new ByTable();
   for (const id of ids.length === 1 ? ids[0]! : new Set(ids.flatMap((some) => [...some]))) {
-    const [old, row] = [findOld(id), findNew(id)];
+    const old = findOld(id);
+    const row = findNew(id);
     if (row?.text === old?.text) continue;
     if (row === undefined) deleted.add(old!.table, old!.key);
     else put.add(row.table, row.text);
@@ -42,7 +44,8 @@ function finder(sets: readonly RowSet[], method: 'get' | 'getSettled'): Find {
 
 /** What turns the union of some sets into the union of others. */
 export function rowsBetween(old: readonly RowSet[], sets: readonly RowSet[]): string {
-  const [findOld, findNew] = [finder(old, 'get'), finder(sets, 'get')];
+  const findOld = finder(old, 'get');
+  const findNew = finder(sets, 'get');
   const ids = [...sets.map((set) => set.idsUnlike(findOld)), ...old.map((set) => set.idsUnlike(findNew))];
   return membersOf(ids, findOld, findNew);
 }

@@ -72,7 +72,9 @@ export class RowSet {
 
   replace(result: readonly unknown[]): void {
     const old = this.#result;
-    let [start, end, oldEnd] = [0, result.length, old.length];
+    let start = 0;
+    let end = result.length;
+    let oldEnd = old.length;
     while (start < end && start < oldEnd && result[start] === old[start]) start++;
     for (; start < end && start < oldEnd && result[end - 1] === old[oldEnd - 1]; end--) oldEnd--;
     for (let i = start; i < end; i++) this.#retain(result[i], this.#root);

@@ -178,7 +178,8 @@ export class RaftNode {
     disk.write({ term: this.term + 1, vote: broken === 'forgets its vote' ? undefined : name });
     this.#resetElectionTimeout();
     const { term } = this;
-    const [lastIndex, lastTerm] = [this.#lastIndex, this.#termAt(this.#lastIndex)];
+    const lastIndex = this.#lastIndex;
+    const lastTerm = this.#termAt(this.#lastIndex);
     this.#whenSynced(() => {
       if (this.#role !== 'candidate' || this.term !== term) return;
       this.#votes.add(name);

@@ -248,7 +248,8 @@ export class SimulatedCluster<M extends StateMachine> {
   }
 
   #partitionRandomly(): void {
-    const [one, other]: [string[], string[]] = [[], []];
+    const one: string[] = [];
+    const other: string[] = [];
     for (const name of this.names) (this.#random.chance(50) ? one : other).push(name);
     this.partition(one, other);
     this.#scheduler.schedule(this.#random.between(50, 2000), () => this.heal());

@@ -32,7 +32,8 @@ export function withInputDigest(meta: Meta, input: unknown): Meta {
 
 /** Refuses to take a transaction for a repeated one if it has another input. @throws `Conflict` */
 export function checkSameInput({ id, offset, meta: first }: AnyBatch, meta: Meta): void {
-  const [before, now] = [first[NAME], meta[NAME]];
+  const before = first[NAME];
+  const now = meta[NAME];
   if (before === undefined || now === undefined || before === now) return;
   throw new MemoirError(
     'Conflict',

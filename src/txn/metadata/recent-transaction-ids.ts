@@ -70,8 +70,10 @@ export class RecentTransactionIds {
 
   /** The ids that are remembered now, oldest first. Can be iterated at any later time. */
   capture(): Iterable<RememberedId> {
-    const [packs, newest] = [this.#packs, this.#newest];
-    const [start, end] = [this.#start - this.#first, this.#end - this.#first];
+    const packs = this.#packs;
+    const newest = this.#newest;
+    const start = this.#start - this.#first;
+    const end = this.#end - this.#first;
     return {
       *[Symbol.iterator]() {
         for (let i = start; i < end; i++) yield idIn(packs, newest, i);
@@ -115,7 +117,8 @@ export class RecentTransactionIds {
     while (capacity < 2 * (end - this.#start)) capacity *= 2;
     if (capacity === this.#table.length) this.#table.fill(0);
     else this.#table = new Uint32Array(capacity);
-    [this.#tableStart, this.#used] = [this.#start, 0];
+    this.#tableStart = this.#start;
+    this.#used = 0;
     for (let position = this.#start; position < end; position++) this.#insert(this.#idAt(position), position);
   }
 }

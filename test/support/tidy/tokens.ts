@@ -34,6 +34,18 @@ export function markProblems(files: readonly Parsed[]): string[] {
   ]);
 }
 
+/** Declarations that put several variables on one line: `const [a, b] = [x, y]`. */
+export function tupleProblems(files: readonly Parsed[]): string[] {
+  const isTuple = (node: Node | null) =>
+    node?.type === 'ArrayExpression' && (node['elements'] as Node[]).every(({ type }) => type !== 'SpreadElement');
+  return files.flatMap((file) =>
+    file.nodes
+      .filter((node) => node.type === 'VariableDeclarator' && (node['id'] as Node).type === 'ArrayPattern')
+      .filter((node) => isTuple(node['init'] as Node | null))
+      .map((node) => `${file.path}:${file.lineOf(node.start)} declares several variables`),
+  );
+}
+
 /** Calls that read the clock, except for `Date.now`, which oxlint reports. */
 export function dateProblems(files: readonly Parsed[]): string[] {
   return files

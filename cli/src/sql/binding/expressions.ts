@@ -119,7 +119,8 @@ function bindOperator(node: A_Expr, context: Context): Expression {
       return negatedIf(operator.startsWith('!'), bindLike(node, context));
     case 'AEXPR_BETWEEN':
     case 'AEXPR_NOT_BETWEEN': {
-      const [value, [low, high]] = [left(), list()];
+      const value = left();
+      const [low, high] = list();
       const bounds = [compare('>=', value, low!, place), compare('<=', value, high!, place)];
       return negatedIf(node.kind === 'AEXPR_NOT_BETWEEN', expression({ kind: 'and' }, 'boolean', place, bounds));
     }

@@ -48,7 +48,8 @@ function addJoin(join: JoinExpr, previous: number, from: From, context: Context)
   addTable(join.rarg!, context);
   const source = scope.sources.at(-1)!;
   const conditions = names.map((name, i) => {
-    const [left, right] = [earlier[i], columnOf(source, name, place)];
+    const left = earlier[i];
+    const right = columnOf(source, name, place);
     if (left === undefined || right === undefined) throw refusal(place, `USING needs a column ${name} on both sides`);
     scope.merge(right);
     return compare('=', left, right, place);

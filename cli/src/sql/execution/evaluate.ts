@@ -34,7 +34,9 @@ export function compile(expression: Expression, execution: Execution, substitute
     case 'constant':
       return () => expression.value;
     case 'column': {
-      const [{ rows }, { slot }, read] = [execution, expression.source, compilePath(expression.path)];
+      const { rows } = execution;
+      const { slot } = expression.source;
+      const read = compilePath(expression.path);
       return () => valueOf(read(rows[slot]));
     }
     case 'arithmetic':

@@ -110,7 +110,8 @@ function withShortcut(
 }
 
 function estimate(steps: readonly Step[]): { readonly cost: number; readonly rows: number } {
-  let [cost, rows] = [0, 1];
+  let cost = 0;
+  let rows = 1;
   for (const step of steps) {
     cost += step.access.setup + rows * step.access.cost;
     // A low estimate must not make a product of tables look cheap.

@@ -29,9 +29,11 @@ export class LikePattern {
   matches(text: string, spend: (steps: number) => void): boolean {
     const parts = this.#parts;
     spend((text.length + parts.length) / COMPARISONS_PER_STEP);
-    let [at, part] = [0, 0];
+    let at = 0;
+    let part = 0;
     // After a mismatch, the last `%` takes one more character.
-    let [retryAt, retryPart] = [0, -1];
+    let retryAt = 0;
+    let retryPart = -1;
     while (at < text.length) {
       const code = text.codePointAt(at)!;
       if (parts[part] === ANY_TEXT) {

@@ -67,7 +67,8 @@ export class TableAccess {
 
   /** The first rows that meet the table's own conditions. They are read once. */
   all(limit: number): Access {
-    const [{ cost }, rows] = [this.#plan([]), this.#matches()];
+    const { cost } = this.#plan([]);
+    const rows = this.#matches();
     const open = (): (() => readonly Row[]) => {
       let found: readonly Row[] | undefined;
       return () => (found ??= compileRead(this.#read({ limit }))(this.#execution.run) as readonly Row[]);
@@ -113,7 +114,8 @@ export class TableAccess {
 
   /** Reads the table once, into a hash table. Its keys may be any expressions. */
   #hashed(equalities: readonly Sides[]): Access {
-    const [execution, source] = [this.#execution, this.#source];
+    const execution = this.#execution;
+    const source = this.#source;
     const all = this.all(Infinity);
     const keyFrom = (side: 'own' | 'other'): (() => unknown) => {
       const parts = equalities.map((sides) => compile(sides[side], execution));
@@ -123,7 +125,8 @@ export class TableAccess {
       };
     };
     const build = (): ReadonlyMap<unknown, readonly Row[]> => {
-      const [table, ownKey] = [new Map<unknown, Row[]>(), keyFrom('own')];
+      const table = new Map<unknown, Row[]>();
+      const ownKey = keyFrom('own');
       for (const row of all.open()()) {
         execution.rows[source.slot] = row;
         const key = ownKey();

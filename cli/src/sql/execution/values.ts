@@ -65,7 +65,8 @@ export function calculateIntegers(operator: ArithmeticOperator, a: Numeric, b: N
 
 function apply<N extends Numeric>(operator: ArithmeticOperator, left: N, right: N): N {
   // The operators are the same for two bigints.
-  const [a, b] = [left as number, right as number];
+  const a = left as number;
+  const b = right as number;
   switch (operator) {
     case '+':
       return (a + b) as N;

@@ -76,7 +76,8 @@ export class Tokens {
   }
 
   #indexAt(location: number): number {
-    let [low, high] = [0, this.#tokens.length];
+    let low = 0;
+    let high = this.#tokens.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.#tokens[middle]!.start < location) low = middle + 1;
@@ -91,6 +92,7 @@ function nameIn({ text }: ScanToken): string {
 }
 
 function isSpellingOf(token: ScanToken, name: string): boolean {
-  const [typed, parsed] = [nameIn(token).toLowerCase(), name.toLowerCase()];
+  const typed = nameIn(token).toLowerCase();
+  const parsed = name.toLowerCase();
   return typed === parsed || (Buffer.byteLength(name) > NAME_BYTES - 4 && typed.startsWith(parsed));
 }

@@ -70,7 +70,8 @@ export class IncompleteStates {
     if (projections.length === 0) return;
     const newest = metadata.sequences.get(NEWEST);
     if (newest === this.#newest && log.epoch === this.#epoch) return;
-    [this.#newest, this.#epoch] = [newest, log.epoch];
+    this.#newest = newest;
+    this.#epoch = log.epoch;
     const ranges = newest === undefined ? new Map<string, Range[]>() : rangesIn(metadata.sequences);
     this.#ranges = ranges;
     this.#check = (table, offset) => {

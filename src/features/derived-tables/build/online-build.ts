@@ -169,7 +169,8 @@ export class OnlineBuild {
   /** Folds what was written meanwhile, until little is left. */
   async catchUp(): Promise<void> {
     const { turns, sliceMs } = this.#plan;
-    let [slice, share] = [sliceMs, SHARE_CATCHING_UP];
+    let slice = sliceMs;
+    let share = SHARE_CATCHING_UP;
     for (let before = Infinity, left: number; (left = this.#backlog.left) > FINISH_MAX; before = left) {
       // If writers are faster than this, longer slices are the only way to catch up. What is left shrinks by a quarter
       // each round, or soon fits into one slice.

@@ -48,7 +48,8 @@ export class RowBacklog implements Backlog {
     const { head, lastAt } = this.#log;
     for (const batch of this.#log.read(this.head + 1, head))
       if (batch.changes.some(({ table }) => this.#sources.includes(table))) this.#batches.push(batch);
-    [this.head, this.at] = [head, lastAt];
+    this.head = head;
+    this.at = lastAt;
   }
 
   /** Folds the changes of rows that have been read. */

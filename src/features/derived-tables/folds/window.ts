@@ -92,7 +92,8 @@ export function window<
   };
   const fold = (tx: FoldTables, { data }: { readonly data: Row }, { at }: FoldedBatch): void => {
     const start = Math.floor(at / every) * every;
-    const [own, state] = [tx[name]!, tx[states]!];
+    const own = tx[name]!;
+    const state = tx[states]!;
     const previous = own.get(start);
     if (previous === undefined && keep !== Infinity)
       for (const one of [own, state]) one.deleteRange({ lte: [start - keep * every] });

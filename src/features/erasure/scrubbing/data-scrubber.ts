@@ -112,7 +112,8 @@ export class DataScrubber {
     const masked = this.#declared.meta(meta, offset);
     const partOf = (isDeclared: boolean): Meta =>
       Object.fromEntries(Object.entries(masked).filter(([name]) => inMeta.has(name) === isDeclared));
-    const [declared, others] = [partOf(true), partOf(false)];
+    const declared = partOf(true);
+    const others = partOf(false);
     const exact = this.#unsearched(declared, WITHOUT_CODEC, place);
     const searched = this.#searched(others, WITHOUT_CODEC, isOwn || [meta], place);
     return exact === declared && searched === others ? masked : { ...exact, ...searched };

@@ -124,7 +124,8 @@ export class Referrers {
     const all: Referrer[] = [];
     for (const { table, key, before, after } of changes) {
       for (const reference of this.#references.from(table)) {
-        const [old, target] = [targetOf(reference, before), targetOf(reference, after)];
+        const old = targetOf(reference, before);
+        const target = targetOf(reference, after);
         if (old === target) continue;
         const isDeleted = after === undefined;
         if (old !== undefined) all.push({ reference, key, row: before!, target: old, offset: offset - 1, isDeleted });

@@ -233,7 +233,8 @@ function isKeyText(key: unknown): key is string {
 
 /** True if a text would be there again after it was replaced. */
 function comesBack({ old, by }: OldText): boolean {
-  const [part, whole] = [foldCase(old), foldCase(by)];
+  const part = foldCase(old);
+  const whole = foldCase(by);
   return whole.includes(part) && textFinder([part])(whole).length > 0;
 }
 

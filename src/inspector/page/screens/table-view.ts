@@ -92,7 +92,8 @@ export class TableView implements Part {
     const { where, index, sort, reverse } = place;
     const start = this.#starts.at(-1)!;
     const begun = performance.now();
-    let [rows, searched]: [readonly ShownRow[], number] = [[], 0];
+    let rows: readonly ShownRow[] = [];
+    let searched = 0;
     let after: string | undefined = sort === '' ? start : '';
     for (;;) {
       const limit = sort === '' ? LIMIT - rows.length : LIMIT;

@@ -79,7 +79,8 @@ export interface LogFiles {
 
 /** Selects the current files of a folder by its marker. */
 export function logFilesOf(names: readonly string[], marker: ShutdownMarker | undefined): LogFiles {
-  const [segments, snapshots] = [segmentsIn(names), snapshotsIn(names)];
+  const segments = segmentsIn(names);
+  const snapshots = snapshotsIn(names);
   if (marker?.isReset !== true) return { segments, snapshots, start: undefined };
   const name = resetSnapshotName(toHex(marker.digest));
   if (!names.includes(name)) return { segments, snapshots, start: marker };

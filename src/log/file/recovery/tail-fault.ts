@@ -23,9 +23,13 @@ export class TailFault {
    */
   async isDamage(file: DiskFile, segment: Segment, digest: Digest, isClosed: () => Promise<boolean>): Promise<boolean> {
     const size = await file.size();
-    if (segment !== this.#segment || segment.size !== this.#at || size !== this.#size)
-      [this.#polls, this.#isSuspect] = [0, false];
-    [this.#segment, this.#at, this.#size] = [segment, segment.size, size];
+    if (segment !== this.#segment || segment.size !== this.#at || size !== this.#size) {
+      this.#polls = 0;
+      this.#isSuspect = false;
+    }
+    this.#segment = segment;
+    this.#at = segment.size;
+    this.#size = size;
     if (this.#isSuspect) return true;
     if (++this.#polls % POLLS !== 0) return false;
     this.#isSuspect =

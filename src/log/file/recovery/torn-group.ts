@@ -37,7 +37,8 @@ export function isOneAppend(tail: Tail, from: number, after: number): boolean {
 function hasUnwrittenSector({ bytes, position }: Tail, from: number, to: number): boolean {
   for (let start = from - ((position + from) % SECTOR_BYTES); start < to; start += SECTOR_BYTES) {
     // Never an empty range, which would match.
-    const [first, end] = [Math.max(0, start), Math.max(1, start + SECTOR_BYTES - SYNC_BYTES)];
+    const first = Math.max(0, start);
+    const end = Math.max(1, start + SECTOR_BYTES - SYNC_BYTES);
     if (bytes.subarray(first, end).every((byte, i) => canBeInFreeSpace(byte, first + i))) return true;
   }
   return false;

@@ -75,7 +75,10 @@ export async function scanToEnd(file: DiskFile, segment: Segment, digest: Digest
       if (await segment.scan(file, to, digest)) await checkFreeSpace(file, segment, to);
       return;
     } catch (error) {
-      if (segment.size > at) [left, at] = [SCANS, segment.size];
+      if (segment.size > at) {
+        left = SCANS;
+        at = segment.size;
+      }
       if (--left === 0) throw error;
     }
   }

@@ -54,7 +54,8 @@ export function* scanSnapshot(
     if (written !== String(offset))
       return { entries, wholeBytes, fault: `has offset ${written}, but its name says ${offset}` };
     // The checksum covers everything before the footer, so a fault found from here on is in the footer.
-    [entries, wholeBytes] = [entries - 1, last!.block.at];
+    entries = entries - 1;
+    wholeBytes = last!.block.at;
     if (isReadable(notes, codecs)) yield* verifySnapshotState(readSnapshotHeader(bytes, codecs), footer);
     return { entries: entries + 1, wholeBytes: bytes.length };
   } catch (error) {

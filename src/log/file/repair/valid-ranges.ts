@@ -45,7 +45,9 @@ export async function inspectFiles(
     const found = await inspectSegment(host, dir, base, name);
     if (found === undefined) {
       // A running writer removes the oldest files first, so those before are gone as well.
-      [reports, growing, isBroken] = [[], [{ parts: [], last: undefined }], false];
+      reports = [];
+      growing = [{ parts: [], last: undefined }];
+      isBroken = false;
       continue;
     }
     const discontinuity = found.part && faultBetween(growing.at(-1)!, found.part.segment);

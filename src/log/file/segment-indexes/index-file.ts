@@ -110,7 +110,8 @@ export interface IndexContent extends Pick<IndexHead, 'erasure' | 'source' | 'ex
 /** The parts of an index file. */
 export function* encodeIndex(content: IndexContent, pacer: Pacer): Steps<readonly Uint8Array[]> {
   const pairs = yield* sortByKey(content.postings, pacer);
-  const [positions, pages] = [bytesOf(content.positions), bytesOf(pairs)];
+  const positions = bytesOf(content.positions);
+  const pages = bytesOf(pairs);
   const directory = new Uint32Array(2 * Math.ceil(pages.length / PAGE_BYTES));
   for (let i = 0, at = 0; at < pages.length; i += 2, at += PAGE_BYTES) {
     directory[i] = pairs[at / 4]!;

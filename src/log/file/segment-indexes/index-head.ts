@@ -70,10 +70,16 @@ export function readHead(files: OpenFiles, name: string): StoredHead {
 }
 
 function decodeFields(from: ByteReader): IndexHead {
-  const [erasure, source] = [from.double(), from.string()];
-  const [digest, tail] = [from.fixed(DIGEST_BYTES).slice(), from.fixed(TAIL_BYTES).slice()];
-  const [positionsCrc, directoryCrc] = [from.uint32(), from.uint32()];
-  const [positions, postings, size, offset] = [from.long(), from.long(), from.long(), from.long()];
+  const erasure = from.double();
+  const source = from.string();
+  const digest = from.fixed(DIGEST_BYTES).slice();
+  const tail = from.fixed(TAIL_BYTES).slice();
+  const positionsCrc = from.uint32();
+  const directoryCrc = from.uint32();
+  const positions = from.long();
+  const postings = from.long();
+  const size = from.long();
+  const offset = from.long();
   const blocks = Array.from({ length: from.count() }, () => from.long());
   const extent = { size, last: { offset, digest }, blocks };
   return { erasure, source, extent, tail, positions, positionsCrc, postings, directoryCrc };

@@ -14,7 +14,10 @@ export class Postings {
   }
 
   add(key: number, entry: number): void {
-    if (this.length === this.#keys.length) [this.#keys, this.#entries] = [doubled(this.#keys), doubled(this.#entries)];
+    if (this.length === this.#keys.length) {
+      this.#keys = doubled(this.#keys);
+      this.#entries = doubled(this.#entries);
+    }
     this.#keys[this.length] = key;
     this.#entries[this.length++] = entry;
   }
@@ -57,7 +60,8 @@ const STEP = 2 ** 16;
 
 /** Sorts pairs by key, with a radix sort, which keeps the order of equal keys. Overwrites the given array. */
 export function* sortByKey(pairs: Uint32Array, pacer: Pacer): Steps<Uint32Array> {
-  let [from, to]: [Uint32Array, Uint32Array] = [pairs, new Uint32Array(pairs.length)];
+  let from: Uint32Array = pairs;
+  let to: Uint32Array = new Uint32Array(pairs.length);
   for (let shift = 0; shift < 32; shift += DIGIT_BITS) {
     const starts = digitStarts(from, shift);
     for (let at = 0; at < from.length; at += STEP) {

@@ -92,7 +92,8 @@ export class SegmentIndex {
   /** The parts of a file with all that is indexed; undefined if there is nothing new, or the old file is damaged. */
   *encode(pacer: Pacer): Steps<readonly Uint8Array[] | undefined> {
     const { segment, source, erasure } = this.#parts;
-    const [file, builder] = [this.#file, this.#builder];
+    const file = this.#file;
+    const builder = this.#builder;
     let saved: Pick<IndexContent, 'positions' | 'postings'> = {
       positions: new Float64Array(0),
       postings: new Uint32Array(0),

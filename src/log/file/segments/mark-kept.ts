@@ -22,7 +22,8 @@ export async function markKept(disk: Disk, dir: string, old: Segment): Promise<S
       pending.push(block);
       if (marked.size - written < WRITE_BYTES) continue;
       yield Buffer.concat(pending);
-      [pending, written] = [[], marked.size];
+      pending = [];
+      written = marked.size;
     }
     yield Buffer.concat(pending);
   }

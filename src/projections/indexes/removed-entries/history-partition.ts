@@ -126,7 +126,9 @@ export class HistoryPartition<S> implements TieBreaker {
     }
     position.leaf = this.#leafFor(bound, prefix, 0);
     const leaf = this.leafAt(position.leaf);
-    const [x, y, z] = [prefix[0]!, prefix[1]!, prefix[2]!];
+    const x = prefix[0]!;
+    const y = prefix[1]!;
+    const z = prefix[2]!;
     let low = 0;
     let high = leaf.count;
     while (low < high) {
@@ -240,7 +242,9 @@ export class HistoryPartition<S> implements TieBreaker {
     for (let i = 0; i < sorted; i++) newOrder[i] = i;
     for (let i = sorted; i < count; i++) {
       const first = PREFIX_WORDS * (start + i);
-      const [x, y, z] = [prefixes[first]!, prefixes[first + 1]!, prefixes[first + 2]!];
+      const x = prefixes[first]!;
+      const y = prefixes[first + 1]!;
+      const z = prefixes[first + 2]!;
       let low = 0;
       let high = i;
       while (low < high) {
@@ -260,7 +264,9 @@ export class HistoryPartition<S> implements TieBreaker {
 
   /** The last leaf that begins before a bound, or the first leaf; the bound's prefix is at `at`. */
   #leafFor(bound: RangeBound, prefix: Float64Array, at: number): number {
-    const [x, y, z] = [prefix[at]!, prefix[at + 1]!, prefix[at + 2]!];
+    const x = prefix[at]!;
+    const y = prefix[at + 1]!;
+    const z = prefix[at + 2]!;
     let low = 0;
     let high = this.leaves.length - 1;
     while (low < high) {

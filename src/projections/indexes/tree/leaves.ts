@@ -151,7 +151,8 @@ export class Leaves {
   /** Can be repeated if the stack overflows after the order was written. */
   #completeOrder(leaf: number): void {
     const state = leaf << STATE_BITS;
-    const [sorted, used] = [this.#states[state + SORTED]!, this.#states[state + USED]!];
+    const sorted = this.#states[state + SORTED]!;
+    const used = this.#states[state + USED]!;
     const count = completeOrder(leaf, sorted, used, this.#storage, this.#hints, this.#keys);
     this.#setCount(leaf, count);
     // Only the first leaf of all can have a new first entry.

@@ -350,7 +350,9 @@ export class OrderedTree implements EntryOrder, TieBreaker {
     if (leaf === this.#leaves.length - 1) return to;
     const { numbers } = this.#leaves.firstEntries;
     const next = this.#leaves.leafAt(leaf + 1) << ENTRY_BITS;
-    const [x, y, z] = [numbers[next]!, numbers[next + 1]!, numbers[next + 2]!];
+    const x = numbers[next]!;
+    const y = numbers[next + 1]!;
+    const z = numbers[next + 2]!;
     let end = from;
     while (end < to && run.isPrefixBelow(order[end]!, x, y, z)) end++;
     return end;
