@@ -50,18 +50,18 @@ export class Figures {
   }
 }
 
-/** One line with the machine, the versions and the commit. */
-export function shownOrigin({ commit, machine, versions, made }: Origin): string {
+/** One line with the date and the machine. The commit is in the file of results. */
+export function shownOrigin({ machine, versions, made }: Origin): string {
   const memory = `${Math.round(machine.memory / 2 ** 30)} GiB`;
   const where = `${machine.cores} × ${machine.cpu}, ${memory}, Node ${versions['node']}`;
-  return `commit ${commit}, ${made.slice(0, 10)}, ${where}`;
+  return `${made.slice(0, 10)}, ${where}`;
 }
 
 /** Prints the tables of a run, and where it was made. */
 export function print(run: RunResults, report: (figures: Figures) => string): void {
   const method = 'Values are medians of the rounds, ratios are medians of the ratios within a round [95 % interval].';
   const mode = 'memoir runs in production mode unless the default mode is named.';
-  console.log(`${report(new Figures(run.samples))}\n\n${method} ${mode} Measured at ${shownOrigin(run)}.`);
+  console.log(`${report(new Figures(run.samples))}\n\n${method} ${mode} Measured on ${shownOrigin(run)}.`);
 }
 
 /** Identifies a job; the heap size is not part of it. */

@@ -16,7 +16,7 @@ export function report(results: RunResults): string {
   ] as const;
   return [
     ...tables.filter(([, lines]) => lines.length > 0).map(([head, lines]) => table(head, lines)),
-    `Medians, in ${String(results.samples[0]!.order['mode'])} mode. Measured at ${origin}.`,
+    `Medians, in ${String(results.samples[0]!.order['mode'])} mode. Measured on ${origin}.`,
   ].join('\n\n');
 }
 

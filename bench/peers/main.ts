@@ -77,7 +77,7 @@ async function main(options: Options): Promise<void> {
   console.error(save(run));
   console.log(results.map(report).join('\n\n'));
   console.log(`\n\`memoir-default\` runs in the default mode, other builds of memoir in production mode.`);
-  console.log(`Measured at ${shownOrigin(run)}.`);
+  console.log(`Measured on ${shownOrigin(run)}.`);
   for (const { peer, workload, rows, round, got, expected, of } of mismatches)
     console.error(
       `${workload} (${rows} rows, round ${round}): the checksum of ${peer} is ${got}, that of ${of} ${expected}`,

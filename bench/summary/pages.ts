@@ -23,7 +23,7 @@ export function sectionsOf(summary: Summary): Readonly<Record<string, string>> {
   return {
     ...Object.fromEntries(Object.entries(figures).map(([name, own]) => [name, GROUPS[name]!.report(own)])),
     ...(memdb && commits && opening && { headline: headline(memdb, commits, opening) }),
-    machine: `Measured at ${shownOrigin(summary)}.`,
+    machine: `Measured on ${shownOrigin(summary)}.`,
     origin: originOf(summary),
   };
 }
@@ -33,7 +33,7 @@ function originOf(summary: Summary): string {
   const versions = Object.entries(stores).map(([name, version]) => `${name} ${version}`);
   if (go !== undefined) versions.unshift(`Go ${/\d[\d.]+/.exec(go)?.[0] ?? go}`);
   const steal = `Steal time: ${(100 * summary.steal).toFixed(1)} %.`;
-  return `Measured at ${[shownOrigin(summary), ...versions].join(', ')}. ${steal}`;
+  return `Measured on ${[shownOrigin(summary), ...versions].join(', ')}. ${steal}`;
 }
 
 /** Returns a page with the given text in its generated sections. */

@@ -50,7 +50,7 @@ export class OldSegments {
     this.#indexes?.onAppend();
   }
 
-  /** Marks new segments, and the oldest one, which is the only one that the release `9f0e254` looks at. */
+  /** Marks new segments, and the oldest one, which is the only one that memoir 0.2 looks at. */
   async markKept(): Promise<void> {
     const { host, dir } = this.#settings;
     const [oldest, ...others] = this.#list.all;

@@ -58,7 +58,7 @@ describe('a page', () => {
     expect(text).toContain('|  | production | default mode |\n| --- | --: | --: |\n| seconds | 2 | 4 |');
     expect(text).toContain('| relative to production | 1 | 2 |');
     expect(text).toContain(
-      '0123456789ab, 2026-01-02, 2 × Z80, 1 GiB, Node 20.1.0, Go 1.19.8, lmdb 3.0.0. Steal time: 1.2 %',
+      'Measured on 2026-01-02, 2 × Z80, 1 GiB, Node 20.1.0, Go 1.19.8, lmdb 3.0.0. Steal time: 1.2 %',
     );
     expect(text).not.toContain('stale');
   });
