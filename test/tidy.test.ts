@@ -77,6 +77,16 @@ describe('the repository', () => {
     expectNone(headingProblems(documents), 'A document has one title, `# …`; its sections begin with `##`.');
   });
 
+  it('names releases by their numbers, except where their commits are listed', () => {
+    const lists = ['docs/format.md', 'docs/upgrading.md'];
+    const pages = all.filter(({ path }) => /^(docs\/.*|\w+)\.md$/.test(path) && !lists.includes(path));
+    const problems = pages.filter(({ text }) => /(`|commit )(?=[a-f]*\d)(?=\d*[a-f])[\da-f]{7,12}\b/.test(text));
+    expectNone(
+      problems.map(({ path }) => `${path} names a commit`),
+      'Write the version, such as 0.3.',
+    );
+  });
+
   it('has test titles in the present tense', () => {
     expectNone(testNameProblems(tests), 'Write "returns the row", not "should return".');
   });
