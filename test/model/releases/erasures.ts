@@ -48,6 +48,12 @@ function setField(model: Model, table: Bound, key: string, { definition: { name 
   return [{ table: idOf(table), key, row: { version: table.version, values } }];
 }
 
+/** The writes with a key in all tables that are dropped. */
+function droppedWrites({ model, history }: World, key: string): Write[] {
+  const liveIds = [...history.root.named.values()].flatMap(({ ids }) => ids);
+  return model.batches.flatMap(({ writes }) => writes.filter((one) => one.key === key && !liveIds.includes(one.table)));
+}
+
 export async function erase(world: World, dice: Dice): Promise<void> {
   const { model } = world;
   const process = pickWriter(world, dice);
@@ -66,6 +72,9 @@ export async function erase(world: World, dice: Dice): Promise<void> {
   const live = rows.flatMap((values) => liveTextsIn(values, table.identity));
   const quoted = textsIn(model.batches.map(({ events }) => events));
   if (texts.some((text) => quoted.includes(text) && !live.includes(text))) return;
+  // The row of a dropped table is searched for if that table had the same name. The model keeps no such names, so
+  // dropped-values.test.ts covers it.
+  if (textsIn(droppedWrites(world, key)).some((text) => quoted.includes(text))) return;
 
   const target = { table: table.definition.name, key };
   const options = field ? { fields: { [field.definition.name]: 'erased' } } : {};
