@@ -23,7 +23,8 @@ function store(hasIndexes: boolean) {
   }).rows;
 }
 
-const [indexed, plain] = [store(true), store(false)];
+const indexed = store(true);
+const plain = store(false);
 
 // The limit of work counts the rows that a statement reads, so it shows which plan is taken.
 describe('the work of SQL', () => {

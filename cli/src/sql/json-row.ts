@@ -2,15 +2,16 @@ import { encodePlain, JsonValues } from '../output/json-values.js';
 import { printable } from '../output/terminal.js';
 import type { Expression, Output, Value } from './statement.js';
 
-/** Writes rows as JSON objects. An object of JavaScript would move keys such as "1" to the front. */
+/** Writes rows as JSON. It joins the members itself, because an object moves keys such as "1" to the front. */
 export function jsonRow(columns: readonly Output[]): (row: readonly Value[]) => string {
   const keys = columns.map(({ name }) => JSON.stringify(name));
   const encoders = columns.map(({ expression }) => encoderOf(expression));
-  return (row) => {
-    const members = row.map((value, i) => `${keys[i]}:${JSON.stringify(value === null ? null : encoders[i]!(value))}`);
-    // The escapes of `printable` are valid in JSON.
-    return printable(`{${members.join(',')}}`);
+  const memberOf = (value: Value, column: number): string => {
+    const encoded = value === null ? null : encoders[column]!(value);
+    return `${keys[column]}:${JSON.stringify(encoded)}`;
   };
+  // The escapes of `printable` are valid in JSON.
+  return (row) => printable(`{${row.map(memberOf).join(',')}}`);
 }
 
 /** Encodes values as `memoir rows --json` does. */
@@ -22,6 +23,6 @@ function encoderOf(expression: Expression): (value: Value) => unknown {
     const values = new JsonValues({ kind: type });
     return (value) => values.toJson(value);
   }
-  // An integer that has outgrown a number keeps its digits.
+  // An integer beyond 2^53 is a bigint. As a string, it keeps all its digits.
   return (value) => (typeof value === 'bigint' ? String(value) : encodePlain(value));
 }

@@ -4,7 +4,7 @@ export const LIMITS = {
   length: 100_000,
   /** Levels of expressions and subqueries within each other. */
   depth: 200,
-  /** Parts of one expression, with aliases and `between` written out. */
+  /** Nodes of an expression, and of all expressions of a `select`, with aliases and `between` expanded. */
   parts: 50_000,
   /** Tables in all its `from` clauses. */
   tables: 32,

@@ -1,22 +1,30 @@
-// The entry of this folder. Importing it compiles the parser, so import it only when there is a statement to run.
+// The entry of this folder. A statement passes through three stages:
+//
+//   syntax/     parses the text into PostgreSQL's syntax tree, and keeps its tokens
+//   binding/    resolves names and checks types against the schema; the result is a `Select` of statement.ts
+//   execution/  plans that `Select` for a view, and compiles it to functions that produce its rows
+//
+// `prepare` runs the first two, which need no data. Each call of `rows` runs the third.
+// Importing this file compiles the parser, so import it only when there is a statement to run.
 import { Run } from 'memoir/internal';
 
 import { fieldsOf, type TableSchema } from '../data/schema.js';
 import { EXIT, Failure } from '../failure.js';
 import { bind } from './binding/select.js';
 import { Budget } from './execution/budget.js';
+import type { Execution } from './execution/execution.js';
 import { compileSelect } from './execution/select.js';
 import { refusal } from './refusal.js';
 import type { Output, Source, Value } from './statement.js';
 import { parse } from './syntax/parse.js';
 
 export interface Prepared {
-  /** Their names differ from each other. */
+  /** The output columns. No two have the same name. */
   readonly columns: readonly Output[];
   /**
    * The rows of the result in a view, which must stay open while they are read.
    *
-   * @param maxSteps replaces the usual limit of work
+   * @param maxSteps replaces the default limit of work
    * @throws `Failure`, also while the rows are read
    */
   rows(view: object, maxSteps?: number): Iterable<readonly Value[]>;
@@ -28,18 +36,27 @@ export async function prepare(text: string, tables: readonly TableSchema[]): Pro
   return {
     columns: withDistinctNames(select.outputs),
     rows(view, maxSteps) {
-      const sizes = sources.map((source) => sizeIn(view, source));
-      const sizeOf = ({ slot }: Source): number => sizes[slot]!;
-      const rows = sizes.reduce((sum, size) => sum + size, 0);
-      const fields = sources.reduce((sum, source) => sum + sizeOf(source) * fieldsOf(source.table.row).length, 0);
-      const budget = new Budget(rows, fields, maxSteps);
-      const run = new Run(view);
-      return compileSelect(select, { view, run, budget, rows: [], sizeOf, compileSubquery: compileSelect })();
+      const runSelect = compileSelect(select, startExecution(view, sources, maxSteps));
+      return runSelect();
     },
   };
 }
 
-function sizeIn(view: object, { table, place }: Source): number {
+function startExecution(view: object, sources: readonly Source[], maxSteps: number | undefined): Execution {
+  const sizes = sources.map((source) => tableSize(view, source));
+  const sizeOf = ({ slot }: Source): number => sizes[slot]!;
+  let rows = 0;
+  let fields = 0;
+  for (const source of sources) {
+    rows += sizeOf(source);
+    fields += sizeOf(source) * fieldsOf(source.table.row).length;
+  }
+  const budget = new Budget({ rows, fields }, maxSteps);
+  return { view, run: new Run(view), budget, currentRows: [], sizeOf, compileSubquery: compileSelect };
+}
+
+/** @throws `Failure` if the view has no such table, or one that the planner cannot read */
+function tableSize(view: object, { table, place }: Source): number {
   const reader = (view as Readonly<Record<string, { readonly size: number } | undefined>>)[table.name];
   if (reader === undefined) throw refusal(place, `the definitions have no table ${table.name}`);
   // With `--definitions`, the view is from the program's own copy of memoir. The planner needs this member.
@@ -50,12 +67,17 @@ function sizeIn(view: object, { table, place }: Source): number {
 
 /** Renames the second `name` to `name:1`, as SQLite does in a view, so that an object can have both. */
 function withDistinctNames(outputs: readonly Output[]): readonly Output[] {
-  const given = new Set(outputs.map(({ name }) => name));
-  const taken = new Set<string>();
+  const written = new Set(outputs.map(({ name }) => name));
+  const assigned = new Set<string>();
+  const numbered = (name: string): string => {
+    for (let suffix = 1; ; suffix++) {
+      const candidate = `${name}:${suffix}`;
+      if (!assigned.has(candidate) && !written.has(candidate)) return candidate;
+    }
+  };
   return outputs.map((output) => {
-    let { name } = output;
-    for (let n = 1; taken.has(name) || (n > 1 && given.has(name)); n++) name = `${output.name}:${n}`;
-    taken.add(name);
+    const name = assigned.has(output.name) ? numbered(output.name) : output.name;
+    assigned.add(name);
     return { ...output, name };
   });
 }

@@ -11,7 +11,7 @@ export type Type = 'null' | 'boolean' | 'integer' | 'bigint' | 'number' | 'text'
 export type Value = null | boolean | number | bigint | string | object;
 
 export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%';
-/** `is` is `=`, except that null is a value like others. */
+/** `is` means `is not distinct from`: like `=`, except that null equals null, and the result is never null. */
 export type ComparisonOperator = '=' | '<>' | '<' | '<=' | '>' | '>=' | 'is';
 export type AggregateName = 'count' | 'sum' | 'avg' | 'min' | 'max';
 
@@ -21,24 +21,28 @@ export type Operation =
   | { readonly kind: 'arithmetic'; readonly operator: ArithmeticOperator }
   | { readonly kind: 'comparison'; readonly operator: ComparisonOperator }
   | { readonly kind: 'and' | 'or' | 'not' | 'coalesce' }
-  /** The first operand is looked for among the others. */
+  /** The first operand is the value, and the others are the list. */
   | { readonly kind: 'in' }
+  /** The operands are the text and the pattern. `foldsAllLetters` is true for `ilike`. */
   | { readonly kind: 'like'; readonly escape: string | undefined; readonly foldsAllLetters: boolean }
+  /** `exists` has no operand. That of `inSelect` is the value before `in`. */
   | { readonly kind: 'exists' | 'inSelect'; readonly select: Select }
+  /** `count(*)` has no operand. */
   | { readonly kind: 'aggregate'; readonly name: AggregateName; readonly isDistinct: boolean };
 
 export type Expression = Operation & {
   readonly operands: readonly Expression[];
   readonly type: Type;
   readonly place: Place;
-  /** The number of its parts, with those of subqueries. */
+  /** The number of its nodes, including those of subqueries. */
   readonly size: number;
 };
 
 export type ExpressionOf<K extends Operation['kind']> = Expression & { readonly kind: K };
 export type Column = ExpressionOf<'column'>;
+export type Subquery = Extract<Expression, { readonly select: Select }>;
 
-/** A table in `from`. */
+/** A table reference in `from`. A table that is named twice is two sources. */
 export interface Source {
   /** Its number among all sources of the statement. */
   readonly slot: number;
@@ -50,7 +54,7 @@ export interface Source {
 
 export interface Select {
   readonly sources: readonly Source[];
-  /** The sources of left joins, each with the conditions of its `on`. */
+  /** The right side of each left join, with the conditions of its `on` or `using`. */
   readonly leftJoins: ReadonlyMap<Source, readonly Expression[]>;
   /** The conditions of `where` and of inner joins. All must hold. */
   readonly conditions: readonly Expression[];
@@ -59,31 +63,52 @@ export interface Select {
   readonly having: Expression | undefined;
   readonly outputs: readonly Output[];
   readonly isDistinct: boolean;
-  readonly orderBy: readonly Ordering[];
+  readonly orderBy: readonly SortKey[];
+  /** Infinity if there is none. */
   readonly limit: number;
   readonly offset: number;
-  /** The columns of enclosing queries that it reads. */
+  /** Its outer references: the columns of enclosing queries that it reads. */
   readonly outerColumns: readonly Column[];
-  /** The number of parts of all its expressions. */
+  /** The number of nodes of all its expressions. */
   readonly size: number;
 }
 
+/** The clauses of a `select` that have expressions. */
+export type Clauses = Pick<Select, 'leftJoins' | 'conditions' | 'groupBy' | 'having' | 'outputs' | 'orderBy'>;
+
+/** An output column: an entry of the select list. */
 export interface Output {
   readonly name: string;
   readonly expression: Expression;
 }
 
-export interface Ordering {
+export interface SortKey {
   readonly expression: Expression;
   readonly isDescending: boolean;
   readonly hasNullsFirst: boolean;
+}
+
+export function isSubquery(expression: Expression): expression is Subquery {
+  return expression.kind === 'exists' || expression.kind === 'inSelect';
+}
+
+/** The expressions of all clauses, without their operands. */
+export function expressionsIn({ leftJoins, conditions, groupBy, having, outputs, orderBy }: Clauses): Expression[] {
+  return [
+    ...[...leftJoins.values()].flat(),
+    ...conditions,
+    ...(groupBy ?? []),
+    ...(having === undefined ? [] : [having]),
+    ...outputs.map(({ expression }) => expression),
+    ...orderBy.map(({ expression }) => expression),
+  ];
 }
 
 /** The columns that an expression reads, except those of its subqueries' own tables. */
 export function columnsIn(expression: Expression): readonly Column[] {
   if (expression.kind === 'column') return [expression];
   const columns = expression.operands.flatMap(columnsIn);
-  return 'select' in expression ? [...columns, ...expression.select.outerColumns] : columns;
+  return isSubquery(expression) ? [...columns, ...expression.select.outerColumns] : columns;
 }
 
 export function sourcesIn(expression: Expression): ReadonlySet<Source> {
@@ -105,11 +130,17 @@ export function conjunctsOf(expression: Expression): readonly Expression[] {
   return expression.kind === 'and' ? expression.operands.flatMap(conjunctsOf) : [expression];
 }
 
-/** True if two expressions are written alike. */
-export function isSame(a: Expression, b: Expression): boolean {
+/** True if two expressions apply the same operations to the same columns. A subquery equals only itself. */
+export function isSameExpression(a: Expression, b: Expression): boolean {
   if (a === b) return true;
-  if (a.kind !== b.kind || a.size !== b.size || a.operands.length !== b.operands.length || 'select' in a) return false;
-  if (a.kind === 'column') return a.source === (b as Column).source && equalPlain(a.path, (b as Column).path);
-  const operationOf = (one: Expression): object => ({ ...one, place: null, operands: null });
-  return equalPlain(operationOf(a), operationOf(b)) && a.operands.every((one, i) => isSame(one, b.operands[i]!));
+  if (a.kind !== b.kind || a.size !== b.size || a.operands.length !== b.operands.length) return false;
+  if (isSubquery(a)) return false;
+  if (a.kind === 'column' && b.kind === 'column') return a.source === b.source && equalPlain(a.path, b.path);
+  if (!equalPlain(operationOf(a), operationOf(b))) return false;
+  return a.operands.every((operand, i) => isSameExpression(operand, b.operands[i]!));
+}
+
+/** What a node does, apart from where it is written and what it is applied to. */
+function operationOf({ place: _place, operands: _operands, ...operation }: Expression): object {
+  return operation;
 }

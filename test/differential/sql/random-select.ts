@@ -10,6 +10,7 @@ export interface RandomSelect {
 const TYPES: readonly Type[] = ['integer', 'integer', 'integer', 'real', 'bigint', 'text', 'text', 'boolean', 'time'];
 const NUMERIC: readonly Type[] = ['integer', 'real', 'bigint', 'boolean'];
 const COMPARISONS = ['=', '=', '<>', '!=', '<', '<=', '>', '>=', 'is distinct from', 'is not distinct from'];
+const JOINS = ['join', 'inner join', 'left join', 'left join', ','];
 const PATTERNS = ['a%', '%b', '_', '%', '', 'A_', '%a%b%', 'é', '__', "%'%", 'a!%', 'a!_%', '%!'];
 
 /** Writes statements that mean the same in memoir and in SQLite. A scope is the aliases that can be used. */
@@ -37,7 +38,8 @@ export class SelectWriter {
     if (isLimited) text += ` limit ${random.pick([0, 1, 2, 3, 10])}${random.pick(['', '', ' offset 1', ' offset 9'])}`;
     // SQLite reads `2 is distinct from true` as `2 is not true`, which does not compare with 1.
     text = text.replaceAll('distinct from true', 'distinct from 1');
-    return { text, comparedBy: isOrdered ? 'order' : isLimited ? 'count' : 'rows' };
+    if (isOrdered) return { text, comparedBy: 'order' };
+    return { text, comparedBy: isLimited ? 'count' : 'rows' };
   }
 
   #direction(): string {
@@ -113,14 +115,16 @@ export class SelectWriter {
       const alias = `t${this.#aliases++}`;
       const table = `${random.pick(TABLES)} ${alias}`;
       const earlier = [...scope, ...outer];
-      const kind = i === 0 ? '' : random.pick(['join', 'inner join', 'left join', 'left join', ',']);
+      const kind = i === 0 ? '' : random.pick(JOINS);
+      const hasOn = i > 0 && kind !== ',';
       const link = earlier.length > 0 && random.bool(0.85) ? [this.#link(alias, earlier)] : [];
       scope.push(alias);
       if (link.length > 0 && random.bool(0.2)) link.push(this.#link(alias, earlier));
-      if (kind.endsWith('join') && (link.length === 0 || random.bool(0.3)))
+      if (hasOn && (link.length === 0 || random.bool(0.3)))
         link.push(this.#condition(random.pick([[alias], scope]), depth - 1));
-      if (!kind.endsWith('join')) where.push(...link);
-      from += ` ${kind} ${table}${kind.endsWith('join') ? ` on ${link.join(' and ')}` : ''}`;
+      from += ` ${kind} ${table}`;
+      if (hasOn) from += ` on ${link.join(' and ')}`;
+      else where.push(...link);
     }
     if (random.bool(0.6)) where.push(this.#condition([...scope, ...outer], random.below(depth + 1)));
     return { from: where.length === 0 ? from : `${from} where ${where.join(' and ')}`, scope };

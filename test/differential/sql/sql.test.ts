@@ -20,7 +20,8 @@ function comparable(rows: Iterable<readonly unknown[]>, by: RandomSelect['compar
     return typeof value === 'number' ? String(value) : JSON.stringify(value);
   };
   const lines = [...rows].map((row) => row.map(forSqlite).map(textOf).join(' '));
-  return by === 'count' ? lines.length : by === 'rows' ? lines.sort() : lines;
+  if (by === 'count') return lines.length;
+  return by === 'rows' ? lines.sort() : lines;
 }
 
 it(`gives the answers of SQLite to random statements (seed ${randomSeed})`, { timeout: 3000 * STORES }, async () => {

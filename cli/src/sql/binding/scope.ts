@@ -1,44 +1,36 @@
-import { fieldsOf, type Shape, type TableSchema } from '../../data/schema.js';
+// A scope has the names that the expressions of one `select` can use.
+//
+// Callers must:
+// - add the tables in the order of `from`, and bind each `on` directly after its table. An `on` then sees only that
+//   table and earlier ones, which the order of left joins relies on.
+// - set `aliases` after they have bound `from` and the select list, so that only the other clauses see them.
+//
+// They can rely on this order of resolution:
+// 1. `a.b` is the column b of the table a, in the nearest query that has such a table. If that table has no such
+//    column, it is an error.
+// 2. Otherwise the first name is a column of this query, and further names are fields within it.
+// 3. Otherwise a single name is an alias of this query, and resolves to the expression of that output column.
+// 4. Otherwise the first name is a column of the nearest enclosing query that has one. Their aliases are not visible.
+//
+// A name that two tables of one query have is an error, unless `using` has merged the two columns.
+import { fieldsOf } from '../../data/schema.js';
+import type { Failure } from '../../failure.js';
 import { refusal, type Place } from '../refusal.js';
 import type { Column, Expression, Output, Source } from '../statement.js';
-import { expression, resolveShape, typeOfShape } from './types.js';
+import { allColumns, findColumn, selectFields } from './columns.js';
+import { findByName, listNames } from './names.js';
 
-/** The names that an error lists. */
-const LISTED_MAX = 30;
-
-/**
- * The item with a name: the one that is spelled so, or else the one that differs only in letter case.
- *
- * @throws `Failure` if there are several
- */
-export function named<A extends { readonly name: string }>(
-  items: readonly A[],
-  name: string,
-  place: Place,
-): A | undefined {
-  const lower = name.toLowerCase();
-  const similar = items.filter((item) => item.name.toLowerCase() === lower);
-  const found = similar.length === 1 ? similar[0] : similar.find((item) => item.name === name);
-  if (found !== undefined || similar.length === 0) return found;
-  throw refusal(place, `${name} is ambiguous: write ${similar.map((item) => item.name).join(' or ')}`);
-}
-
-export function listOf(items: readonly { readonly name: string }[]): string {
-  const names = [...new Set(items.map(({ name }) => name))];
-  return names.slice(0, LISTED_MAX).join(', ') + (names.length > LISTED_MAX ? ', …' : '');
-}
-
-/** The names that the expressions of one `select` can use. */
 export class Scope {
   readonly sources: Source[] = [];
-  /** The columns that were named by `as`. Those of tables come first. */
+  /** The output columns that are named by `as`. */
   aliases: readonly Output[] = [];
-  readonly #outer: Scope | undefined;
-  /** The columns that `using` has merged into those of earlier tables. Only their full names reach them. */
+  /** The scopes of the enclosing queries, the nearest first. */
+  readonly #enclosing: readonly Scope[];
+  /** The columns that `using` has merged into those of earlier tables. Only qualified names reach them. */
   readonly #merged: Column[] = [];
 
   constructor(outer: Scope | undefined) {
-    this.#outer = outer;
+    this.#enclosing = outer === undefined ? [] : [outer, ...outer.#enclosing];
   }
 
   add(source: Source): void {
@@ -47,103 +39,78 @@ export class Scope {
     this.sources.push(source);
   }
 
+  /** Hides the right column of a `using` from `*` and from unqualified names. */
   merge(column: Column): void {
     this.#merged.push(column);
   }
 
   /** The columns of `*`, or of `table.*`. */
-  star(table: string | undefined, place: Place): readonly Column[] {
+  expandStar(table: string | undefined, place: Place): readonly Column[] {
     if (table === undefined) {
       if (this.sources.length === 0) throw refusal(place, '* needs a table: add FROM');
-      return this.sources.flatMap((source) => columnsOf(source, place)).filter((column) => !this.#isMerged(column));
+      return this.sources.flatMap((source) => allColumns(source, place)).filter((column) => !this.#isMerged(column));
     }
-    const source = named(this.sources, table, place);
-    if (source === undefined) throw refusal(place, `FROM has no table ${table}: it has ${listOf(this.sources)}`);
-    return columnsOf(source, place);
+    const source = findByName(this.sources, table, place);
+    if (source === undefined) throw refusal(place, `FROM has no table ${table}: it has ${listNames(this.sources)}`);
+    return allColumns(source, place);
   }
 
   /** What `column`, `table.column` or `column.field` means, here or in an enclosing query. @throws `Failure` */
   resolve(names: readonly string[], place: Place): Expression {
-    const found = this.#qualified(names, place) ?? this.#unqualified(names, place);
-    if (found !== undefined) return found;
-    const [first] = names;
-    if (names.length > 1) throw refusal(place, `FROM has no table ${first}: it has ${listOf(this.sources) || 'none'}`);
-    const known = listOf(this.sources.flatMap(({ table }) => fieldsOf(table.row)));
-    const isQuoted = place.text[place.index] === '"';
-    const advice = isQuoted ? '; text is written in single quotes' : '';
-    throw refusal(place, `there is no column ${first}${known === '' ? '' : `: there are ${known}`}${advice}`);
+    const found = this.#resolveQualified(names, place) ?? this.#resolveUnqualified(names, place);
+    if (found === undefined) throw this.#unknownName(names, place);
+    return found;
   }
 
-  /** The column of this query's tables that has a name. @throws `Failure` if there are several */
-  column(name: string, place: Place): Column | undefined {
+  /** The column with a name among the tables of this query. @throws `Failure` if there are several */
+  ownColumn(name: string, place: Place): Column | undefined {
     const found = this.sources
-      .flatMap((source) => columnOf(source, name, place) ?? [])
+      .map((source) => findColumn(source, name, place))
+      .filter((column) => column !== undefined)
       .filter((column) => !this.#isMerged(column));
     if (found.length <= 1) return found[0];
     const choices = found.map(({ source, path }) => `${source.name}.${path[0]}`).join(' or ');
     throw refusal(place, `${name} is ambiguous: write ${choices}`);
   }
 
-  #qualified(names: readonly string[], place: Place): Column | undefined {
-    const [table, name, ...fields] = names;
+  #resolveQualified([table, name, ...fields]: readonly string[], place: Place): Column | undefined {
     if (name === undefined) return undefined;
-    const source = named(this.sources, table!, place);
-    if (source === undefined) return this.#outer && this.#outer.#qualified(names, place);
-    const column = columnOf(source, name, place);
-    if (column !== undefined) return within(column, fields);
-    throw refusal(place, `${source.name} has no column ${name}: it has ${listOf(fieldsOf(source.table.row))}`);
+    for (const scope of [this, ...this.#enclosing]) {
+      const source = findByName(scope.sources, table!, place);
+      if (source === undefined) continue;
+      const column = findColumn(source, name, place);
+      if (column !== undefined) return selectFields(column, fields);
+      throw refusal(place, `${source.name} has no column ${name}: it has ${listNames(fieldsOf(source.table.row))}`);
+    }
+    return undefined;
   }
 
-  #unqualified(names: readonly string[], place: Place, seesAliases = true): Expression | undefined {
-    const column = this.column(names[0]!, place);
-    if (column !== undefined) return within(column, names.slice(1));
-    const alias = seesAliases && names.length === 1 ? named(this.aliases, names[0]!, place) : undefined;
-    return alias?.expression ?? (this.#outer && this.#outer.#unqualified(names, place, false));
+  #resolveUnqualified([name, ...fields]: readonly string[], place: Place): Expression | undefined {
+    const column = this.ownColumn(name!, place);
+    if (column !== undefined) return selectFields(column, fields);
+    const alias = fields.length === 0 ? findByName(this.aliases, name!, place) : undefined;
+    if (alias !== undefined) return alias.expression;
+    for (const scope of this.#enclosing) {
+      const outerColumn = scope.ownColumn(name!, place);
+      if (outerColumn !== undefined) return selectFields(outerColumn, fields);
+    }
+    return undefined;
+  }
+
+  #unknownName(names: readonly string[], place: Place): Failure {
+    if (names.length > 1) {
+      const tables = this.sources.length === 0 ? 'none' : listNames(this.sources);
+      return refusal(place, `FROM has no table ${names[0]}: it has ${tables}`);
+    }
+    let problem = `there is no column ${names[0]}`;
+    const columns = listNames(this.sources.flatMap(({ table }) => fieldsOf(table.row)));
+    if (columns !== '') problem += `: there are ${columns}`;
+    const isInDoubleQuotes = place.text[place.index] === '"';
+    if (isInDoubleQuotes) problem += '; text is written in single quotes';
+    return refusal(place, problem);
   }
 
   #isMerged({ source, path }: Column): boolean {
     return this.#merged.some((merged) => merged.source === source && merged.path[0] === path[0]);
   }
-}
-
-export function columnOf(source: Source, name: string, place: Place): Column | undefined {
-  const field = named(fieldsOf(source.table.row), name, place);
-  return field && columnAt(source, [field.name], field.shape, place);
-}
-
-function columnsOf(source: Source, place: Place): readonly Column[] {
-  return fieldsOf(source.table.row).map(({ name, shape }) => columnAt(source, [name], shape, place));
-}
-
-function columnAt(source: Source, path: readonly string[], shape: Shape, place: Place): Column {
-  return expression({ kind: 'column', source, path, shape }, typeOfShape(shape, source.table), place) as Column;
-}
-
-/** A field within the objects of a column. */
-function within(column: Column, names: readonly string[]): Column {
-  const { source, place } = column;
-  const path = [...column.path];
-  let { shape } = column;
-  for (const name of names) {
-    const field = named(fieldsIn(shape, name, source.table), name, place);
-    if (field === undefined) throw refusal(place, `${path.join('.')} has no field ${name}`);
-    path.push(field.name);
-    ({ shape } = field);
-  }
-  return columnAt(source, path, shape, place);
-}
-
-/** The fields of the objects of a shape. Maps and plain data may have any, so they have the one that is asked for. */
-function fieldsIn(given: Shape, name: string, table: TableSchema): readonly { name: string; shape: Shape }[] {
-  const shape = resolveShape(given, table);
-  if (shape.kind === 'plain') return [{ name, shape }];
-  if (shape.kind === 'map') return [{ name, shape: shape.item }];
-  if (shape.kind !== 'union') return fieldsOf(shape);
-  const shapes = new Map<string, Shape>();
-  for (const field of shape.branches.flatMap((branch) => fieldsIn(branch, name, table))) {
-    const known = shapes.get(field.name);
-    const isSame = known === undefined || JSON.stringify(known) === JSON.stringify(field.shape);
-    shapes.set(field.name, isSame ? field.shape : { kind: 'plain' });
-  }
-  return [...shapes].map(([field, merged]) => ({ name: field, shape: merged }));
 }

@@ -1,25 +1,45 @@
-import type { Node, ResTarget, SelectStmt, SortBy } from 'libpg-query';
+// Binding turns the syntax tree into a `Select`. It reads the schema, and no rows.
+//
+// Execution can rely on these rules:
+// - Every column belongs to a source of its own `select` or of an enclosing one. Those of enclosing ones are listed in
+//   `outerColumns`, also when only a subquery reads them.
+// - Every source has its own slot, across all subqueries.
+// - Aliases, numbers of output columns, `*`, `using` and `between` are expanded.
+// - Operands have types that their operators accept. Only the values of an `any` need a check when a row is read.
+// - Aggregates occur only in the select list, `having` and `order by`, and never within each other. A `select` that has
+//   one, or has `having`, has a `groupBy`.
+// - With `distinct`, rows with equal outputs have equal sort keys.
+// - There is at least one output column, and the numbers of nodes, tables and columns are within `LIMITS`.
+//
+// Binding does not check that a column outside an aggregate has one value in each group: that depends on the rows.
+import type { Node, SelectStmt, SortBy } from 'libpg-query';
 
 import type { TableSchema } from '../../data/schema.js';
 import { formatCount, LIMITS } from '../limits.js';
-import { refusal, unsupported, type Place } from '../refusal.js';
+import { refusal, unsupported } from '../refusal.js';
 import {
   aggregateIn,
   columnsIn,
-  isSame,
-  type Column,
+  expressionsIn,
+  isSameExpression,
+  isSubquery,
+  type Clauses,
   type Expression,
-  type Ordering,
   type Output,
   type Select,
+  type SortKey,
   type Source,
 } from '../statement.js';
 import type { Syntax } from '../syntax/parse.js';
-import { checkClauses, namesIn, startOf } from '../syntax/unsupported.js';
+import { startOf } from '../syntax/tree.js';
+import { checkClauses } from '../syntax/unsupported.js';
+import { checkNoAggregate } from './aggregates.js';
 import type { Context } from './context.js';
-import { bindExpression, withoutAggregate } from './expressions.js';
+import { bindExpression } from './expressions.js';
 import { bindConditions, bindFrom } from './from.js';
-import { named, Scope } from './scope.js';
+import { totalSize } from './nodes.js';
+import { Scope } from './scope.js';
+import { bindSelectList, outputByName, outputByNumber, tooManyColumns } from './select-list.js';
 import { asCondition } from './types.js';
 
 export interface Statement {
@@ -38,139 +58,91 @@ export function bind({ select, tokens }: Syntax, tables: readonly TableSchema[])
 
 function bindSelect(node: SelectStmt, outer: Context): Select {
   checkClauses(outer.tokens, node, outer.location);
-  for (const terms of [node.groupClause, node.sortClause]) {
-    const extra = terms?.[LIMITS.columns];
-    if (extra !== undefined) throw tooManyColumns(outer.tokens.place(startOf(extra)));
-  }
-  const scope = new Scope(outer.scope);
-  const context = { ...outer, scope };
-  const { leftJoins, conditions: joinConditions } = bindFrom(node.fromClause ?? [], context);
-  const outputs = bindOutputs(node.targetList!, context);
-  const conditions = [
-    ...joinConditions,
-    ...(node.whereClause ? bindConditions(node.whereClause, 'WHERE', context) : []),
-  ];
-  const keys = (node.groupClause ?? []).map((key) =>
-    withoutAggregate(outputAt(key, outputs, context) ?? bindExpression(key, context), 'GROUP BY'),
-  );
-  const having = node.havingClause && asCondition(bindExpression(node.havingClause, context));
-  const orderBy = (node.sortClause ?? []).map((key) =>
-    bindOrdering((key as { SortBy: SortBy }).SortBy, outputs, context),
-  );
+  checkKeyCount(node.groupClause, outer);
+  checkKeyCount(node.sortClause, outer);
+  const context = { ...outer, scope: new Scope(outer.scope) };
+  const clauses = bindClauses(node, context);
   const isDistinct = node.distinctClause !== undefined;
-  if (isDistinct) checkDistinctOrder(orderBy, outputs);
-  const results = [...outputs, ...orderBy].map(({ expression }) => expression);
-  const isGrouped = keys.length > 0 || having !== undefined || results.some((result) => aggregateIn(result));
-  const all = [...[...leftJoins.values()].flat(), ...conditions, ...keys, ...(having ? [having] : []), ...results];
-  const size = all.reduce((sum, one) => sum + one.size, 0);
+  if (isDistinct) checkDistinctOrder(clauses);
+  const expressions = expressionsIn(clauses);
+  const size = totalSize(expressions);
   if (size > LIMITS.parts)
-    throw refusal(all.at(-1)!.place, `the statement has more than ${formatCount(LIMITS.parts)} parts`);
+    throw refusal(expressions.at(-1)!.place, `the statement has more than ${formatCount(LIMITS.parts)} parts`);
+  const { sources } = context.scope;
   return {
-    sources: scope.sources,
-    leftJoins,
-    conditions,
-    groupBy: isGrouped ? keys : undefined,
-    having,
-    outputs,
+    ...clauses,
+    sources,
     isDistinct,
-    orderBy,
-    limit: bindCount(node.limitCount, 'LIMIT', context) ?? Infinity,
-    offset: bindCount(node.limitOffset, 'OFFSET', context) ?? 0,
-    outerColumns: all.flatMap(columnsIn).filter(({ source }) => !scope.sources.includes(source)),
+    limit: bindRowCount(node.limitCount, 'LIMIT', context) ?? Infinity,
+    offset: bindRowCount(node.limitOffset, 'OFFSET', context) ?? 0,
+    outerColumns: expressions.flatMap(columnsIn).filter(({ source }) => !sources.includes(source)),
     size,
   };
 }
 
-/** Binds the columns of a `select`, and makes their aliases known to its other clauses. */
-function bindOutputs(nodes: readonly Node[], context: Context): readonly Output[] {
-  const outputs: Output[] = [];
-  const aliases: Output[] = [];
-  for (const node of nodes) {
-    const target = (node as { ResTarget: ResTarget }).ResTarget;
-    outputs.push(...bindOutput(target, context));
-    if (target.name !== undefined) aliases.push(outputs.at(-1)!);
-    if (outputs.length > LIMITS.columns) throw tooManyColumns(context.tokens.place(target.location));
-  }
+function checkKeyCount(keys: readonly Node[] | undefined, { tokens }: Context): void {
+  const firstBeyondLimit = keys?.[LIMITS.columns];
+  if (firstBeyondLimit !== undefined) throw tooManyColumns(tokens.place(startOf(firstBeyondLimit)));
+}
+
+/** The order matters: `from` puts the tables in scope, and the select list its aliases. */
+function bindClauses(node: SelectStmt, context: Context): Clauses {
+  const { fromClause = [], targetList, whereClause, groupClause = [], havingClause, sortClause = [] } = node;
+  const from = bindFrom(fromClause, context);
+  const { outputs, aliases } = bindSelectList(targetList!, context);
   context.scope.aliases = aliases;
-  return outputs;
-}
-
-function tooManyColumns(place: Place): Error {
-  return refusal(place, `there are more than ${formatCount(LIMITS.columns)} columns`);
-}
-
-function bindOutput({ name, val, location = -1 }: ResTarget, context: Context): readonly Output[] {
-  const { tokens, scope } = context;
-  const place = tokens.place(location);
-  const names = 'ColumnRef' in val! ? namesIn(val.ColumnRef.fields) : [];
-  if (names.includes(undefined) && name === undefined) {
-    if (names.length > 2) throw unsupported(place, '* within a column');
-    const [table] = tokens.spell(location, names.slice(0, -1) as string[]);
-    return scope.star(table, place).map(columnOutput);
-  }
-  const expression = bindExpression(val!, { ...context, location });
-  if (name === undefined && expression.kind === 'column') return [columnOutput(expression)];
-  const { text, lastName } = tokens.column(location);
-  return [{ name: name === undefined ? text : lastName, expression }];
-}
-
-function columnOutput(expression: Column): Output {
-  return { name: expression.path.join('.'), expression };
-}
-
-/** The column that a number in `group by` or `order by` stands for. */
-function outputAt(node: Node, outputs: readonly Output[], { tokens }: Context): Expression | undefined {
-  if (!('A_Const' in node) || node.A_Const.ival === undefined) return undefined;
-  const { ival: position = 0 } = node.A_Const.ival;
-  const output = outputs[position - 1];
-  if (output !== undefined) return output.expression;
-  throw refusal(tokens.place(node.A_Const.location), `there is no column ${position}: SELECT has ${outputs.length}`);
-}
-
-function bindOrdering(sort: SortBy, outputs: readonly Output[], context: Context): Ordering {
-  const { tokens } = context;
-  const node = sort.node!;
-  if (sort.sortby_dir === 'SORTBY_USING') throw unsupported(tokens.place(sort.location), 'ORDER BY with USING');
-  const isDescending = sort.sortby_dir === 'SORTBY_DESC';
-  const isUsual = sort.sortby_nulls === 'SORTBY_NULLS_DEFAULT';
+  const where = whereClause === undefined ? [] : bindConditions(whereClause, 'WHERE', context);
+  const groupKeys = groupClause.map((key) => bindGroupKey(key, outputs, context));
+  const having = havingClause === undefined ? undefined : asCondition(bindExpression(havingClause, context));
+  const orderBy = sortClause.map((key) => bindSortKey((key as { SortBy: SortBy }).SortBy, outputs, context));
+  const hasAggregate = [...outputs, ...orderBy].some(({ expression }) => aggregateIn(expression) !== undefined);
+  const isGrouped = groupKeys.length > 0 || having !== undefined || hasAggregate;
   return {
-    expression:
-      outputAt(node, outputs, context) ?? outputNamed(node, outputs, context) ?? bindExpression(node, context),
-    isDescending,
-    hasNullsFirst: isUsual ? !isDescending : sort.sortby_nulls === 'SORTBY_NULLS_FIRST',
+    leftJoins: from.leftJoins,
+    conditions: [...from.conditions, ...where],
+    groupBy: isGrouped ? groupKeys : undefined,
+    having,
+    outputs,
+    orderBy,
   };
 }
 
-/** In `order by`, a name by itself means a column of the result rather than one of a table. */
-function outputNamed(node: Node, outputs: readonly Output[], { tokens, scope }: Context): Expression | undefined {
-  if (!('ColumnRef' in node)) return undefined;
-  const { fields, location = 0 } = node.ColumnRef;
-  const [folded, ...rest] = namesIn(fields);
-  if (folded === undefined || rest.length > 0) return undefined;
-  const [name] = tokens.spell(location, [folded]);
-  const place = tokens.place(location);
-  const alias = named(scope.aliases, name!, place);
-  if (alias !== undefined) return alias.expression;
-  const [first, ...others] = outputs.filter((output) => output.name.toLowerCase() === name!.toLowerCase());
-  const isUnique = others.every((other) => isSame(other.expression, first!.expression));
-  return isUnique ? first?.expression : undefined;
+function bindGroupKey(node: Node, outputs: readonly Output[], context: Context): Expression {
+  const key = outputByNumber(node, outputs, context) ?? bindExpression(node, context);
+  checkNoAggregate(key, 'GROUP BY');
+  return key;
 }
 
-/** Duplicates must have the same place in the order. */
-function checkDistinctOrder(orderBy: readonly Ordering[], outputs: readonly Output[]): void {
-  const isDetermined = (part: Expression): boolean =>
-    outputs.some(({ expression }) => isSame(expression, part)) ||
-    (part.kind !== 'column' && part.kind !== 'aggregate' && !('select' in part) && part.operands.every(isDetermined));
-  const other = orderBy.find(({ expression }) => !isDetermined(expression));
-  if (other !== undefined)
-    throw refusal(other.expression.place, 'with DISTINCT, ORDER BY needs a column of the result');
+function bindSortKey(sort: SortBy, outputs: readonly Output[], context: Context): SortKey {
+  if (sort.sortby_dir === 'SORTBY_USING') throw unsupported(context.tokens.place(sort.location), 'ORDER BY with USING');
+  const node = sort.node!;
+  const expression =
+    outputByNumber(node, outputs, context) ?? outputByName(node, outputs, context) ?? bindExpression(node, context);
+  const isDescending = sort.sortby_dir === 'SORTBY_DESC';
+  // By default, null is the smallest value, as in SQLite. In PostgreSQL it is the largest.
+  if (sort.sortby_nulls === 'SORTBY_NULLS_DEFAULT') return { expression, isDescending, hasNullsFirst: !isDescending };
+  return { expression, isDescending, hasNullsFirst: sort.sortby_nulls === 'SORTBY_NULLS_FIRST' };
 }
 
-/** Undefined for `limit all`, and for a negative number, which SQLite reads so. */
-function bindCount(node: Node | undefined, clause: string, context: Context): number | undefined {
+/** With `distinct`, a sort key must follow from the outputs. Otherwise a row would have several places in the order. */
+function checkDistinctOrder({ outputs, orderBy }: Clauses): void {
+  const followsFromOutputs = (part: Expression): boolean => {
+    if (outputs.some(({ expression }) => isSameExpression(expression, part))) return true;
+    const readsRows = part.kind === 'column' || part.kind === 'aggregate' || isSubquery(part);
+    return !readsRows && part.operands.every(followsFromOutputs);
+  };
+  for (const { expression } of orderBy)
+    if (!followsFromOutputs(expression))
+      throw refusal(expression.place, 'with DISTINCT, ORDER BY needs a column of the result');
+}
+
+/** Undefined if the clause is absent or has no effect: `limit all`, null, and as in SQLite a negative number. */
+function bindRowCount(node: Node | undefined, clause: 'LIMIT' | 'OFFSET', context: Context): number | undefined {
   if (node === undefined) return undefined;
-  const count = 'A_Const' in node ? bindExpression(node, context) : undefined;
-  if (count?.kind !== 'constant' || !['null', 'integer', 'bigint'].includes(count.type))
+  const bound = 'A_Const' in node ? bindExpression(node, context) : undefined;
+  if (bound?.kind !== 'constant' || !['null', 'integer', 'bigint'].includes(bound.type))
     throw refusal(context.tokens.place(startOf(node)), `${clause} needs a whole number`);
-  return count.value === null || Number(count.value) < 0 ? undefined : Number(count.value);
+  if (bound.value === null) return undefined;
+  const count = Number(bound.value);
+  return count < 0 ? undefined : count;
 }

@@ -1,8 +1,10 @@
+// The types of columns and of results, and the checks of operands. `null` and `any` pass every check: null is a value
+// of every type, and the values of an `any` are checked when a row is read.
 import { namedIn, type Shape, type TableSchema } from '../../data/schema.js';
 import { timeOf } from '../../options/time.js';
-import { formatCount, LIMITS } from '../limits.js';
-import { refusal, type Place } from '../refusal.js';
-import type { Expression, Operation, Type, Value } from '../statement.js';
+import { refusal } from '../refusal.js';
+import type { Expression, Type } from '../statement.js';
+import { constant, numberConstant } from './nodes.js';
 
 const DESCRIPTIONS: Readonly<Record<Type, string>> = {
   null: 'null',
@@ -16,34 +18,14 @@ const DESCRIPTIONS: Readonly<Record<Type, string>> = {
   any: 'a value',
 };
 
-/** From narrow to wide. A boolean counts as 0 or 1. */
-const NUMERIC: readonly Type[] = ['boolean', 'integer', 'bigint', 'number'];
+/** From narrow to wide. */
+const NUMBERS: readonly Type[] = ['integer', 'bigint', 'number'];
+/** The types that arithmetic accepts. A boolean counts as 0 or 1. */
+const NUMERIC: readonly Type[] = ['boolean', ...NUMBERS];
 
-const NUMBER = /^\s*[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?\s*$/i;
+const DECIMAL_NUMBER = /^\s*[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?\s*$/i;
 
-export function expression(
-  operation: Operation,
-  type: Type,
-  place: Place,
-  operands: readonly Expression[] = [],
-): Expression {
-  const size = operands.reduce((sum, one) => sum + one.size, 'select' in operation ? operation.select.size + 1 : 1);
-  if (size > LIMITS.parts) throw refusal(place, `the expression has more than ${formatCount(LIMITS.parts)} parts`);
-  return { ...operation, type, place, operands, size };
-}
-
-export function constant(value: Value, type: Type, place: Place): Expression {
-  return expression({ kind: 'constant', value }, type, place);
-}
-
-/** A number as SQL writes it. Without a point or an exponent it is an integer, and keeps all its digits. */
-export function numberConstant(text: string, place: Place): Expression {
-  const number = Number(text);
-  if (Number.isNaN(number)) throw refusal(place, `${text} is not a decimal number`);
-  if (!/^\s*[-+]?\d+\s*$/.test(text) || !Number.isFinite(number)) return constant(number + 0, 'number', place);
-  return Number.isSafeInteger(number) ? constant(number, 'integer', place) : constant(BigInt(text), 'bigint', place);
-}
-
+/** Replaces a reference to a named shape by that shape. */
 export function resolveShape(shape: Shape, table: TableSchema): Shape {
   return shape.kind === 'ref' ? namedIn(table.row).get(shape.name)! : shape;
 }
@@ -63,40 +45,45 @@ export function typeOfShape(given: Shape, table: TableSchema): Type {
     case 'string':
       return 'text';
     case 'enum':
-      return storedType(shape.values.map(typeOfLiteral));
+      return typeOfUnion(shape.values.map(typeOfEnumValue));
     case 'union':
-      return storedType(shape.branches.map((branch) => typeOfShape(branch, table)));
+      return typeOfUnion(shape.branches.map((branch) => typeOfShape(branch, table)));
     default:
       return 'any';
   }
 }
 
-function typeOfLiteral(value: string | number | boolean | object): Type {
+function typeOfEnumValue(value: string | number | boolean | object): Type {
+  if (typeof value === 'string') return 'text';
+  if (typeof value === 'boolean') return 'boolean';
   if (typeof value === 'number') return Number.isInteger(value) ? 'integer' : 'number';
-  return typeof value === 'string' ? 'text' : typeof value === 'boolean' ? 'boolean' : 'bigint';
+  // A shape is JSON, so it has a bigint as an object.
+  return 'bigint';
 }
 
 /** Indexes keep bigints apart from numbers, so a column with both is not of one type. */
-function storedType(types: readonly Type[]): Type {
+function typeOfUnion(types: readonly Type[]): Type {
   const isMixed = types.includes('bigint') && types.some((type) => type !== 'bigint' && type !== 'null');
   return isMixed ? 'any' : commonType(types);
 }
 
 /** The narrowest type that has the values of all. */
 export function commonType(types: readonly Type[]): Type {
-  const all: readonly Type[] = [...new Set(types)].filter((type) => type !== 'null');
-  if (all.length <= 1) return all[0] ?? 'null';
-  return all.every((type) => type !== 'boolean' && NUMERIC.includes(type)) ? widest(all) : 'any';
+  const distinct: readonly Type[] = [...new Set(types)].filter((type) => type !== 'null');
+  if (distinct.length <= 1) return distinct[0] ?? 'null';
+  return distinct.every((type) => NUMBERS.includes(type)) ? widestNumber(distinct) : 'any';
 }
 
-/** The type of a calculation. @throws `Failure` if an operand is not a number */
-export function numericType(operands: readonly Expression[], what: string): Type {
-  for (const operand of operands) checkType(operand, NUMERIC, `${what} needs a number`);
-  return widest(['integer', ...operands.map(({ type }) => (type === 'any' ? 'number' : type))]);
+/** The result type of an arithmetic operator or of a sum. @throws `Failure` if an operand is not a number */
+export function numericType(operands: readonly Expression[], operator: string): Type {
+  for (const operand of operands) checkType(operand, NUMERIC, `${operator} needs a number`);
+  const types = operands.map(({ type }) => type);
+  return types.includes('any') ? 'number' : widestNumber(types);
 }
 
-function widest(types: readonly Type[]): Type {
-  return NUMERIC.findLast((type) => types.includes(type))!;
+/** Booleans and nulls count as integers. */
+function widestNumber(types: readonly Type[]): Type {
+  return NUMBERS.findLast((type) => types.includes(type)) ?? 'integer';
 }
 
 /** @throws `Failure` unless the expression can be true or false. A number is true unless it is 0. */
@@ -106,37 +93,39 @@ export function asCondition(operand: Expression): Expression {
 }
 
 export function checkType({ type, place }: Expression, allowed: readonly Type[], expectation: string): void {
-  if (type !== 'null' && type !== 'any' && !allowed.includes(type))
-    throw refusal(place, `${expectation}, got ${DESCRIPTIONS[type]}`);
-}
-
-/** Prepares two expressions for a comparison: a literal is read as the type of the other. @throws `Failure` */
-export function comparable(left: Expression, right: Expression): readonly [Expression, Expression] {
-  const second = readAs(right, left);
-  const first = readAs(left, second);
-  checkComparable(first, second);
-  return [first, second];
+  if (passesEveryCheck(type) || allowed.includes(type)) return;
+  throw refusal(place, `${expectation}, got ${DESCRIPTIONS[type]}`);
 }
 
 export function checkComparable(left: Expression, right: Expression): void {
-  const types = [left.type, right.type];
-  if (left.type === right.type || types.includes('null') || types.includes('any')) return;
-  if (types.every((type) => NUMERIC.includes(type))) return;
+  if (left.type === right.type || passesEveryCheck(left.type) || passesEveryCheck(right.type)) return;
+  if (NUMERIC.includes(left.type) && NUMERIC.includes(right.type)) return;
   throw refusal(right.place, `cannot compare ${DESCRIPTIONS[left.type]} with ${DESCRIPTIONS[right.type]}`);
 }
 
-/** A literal as a value of the type of another expression, if it can be one. */
-export function readAs(literal: Expression, other: Expression): Expression {
-  if (literal.kind !== 'constant' || other.kind === 'constant') return literal;
-  const { value, type, place } = literal;
+function passesEveryCheck(type: Type): boolean {
+  return type === 'null' || type === 'any';
+}
+
+/**
+ * Converts a constant to the type of the expression that it meets, as in `id = '5'` and `zip = 10115`. It returns the
+ * operand unchanged if that is not a constant, if both are, or if there is no such conversion.
+ *
+ * @throws `Failure` for text that meets a time, but is not one
+ */
+export function coerce(operand: Expression, other: Expression): Expression {
+  if (operand.kind !== 'constant' || other.kind === 'constant') return operand;
+  const { value, type, place } = operand;
   if (other.type === 'text' && (type === 'integer' || type === 'bigint'))
     return constant((value as number | bigint).toString(), 'text', place);
-  if (typeof value !== 'string') return literal;
+  if (typeof value !== 'string') return operand;
   if (other.type === 'date') {
     const time = timeOf(value);
     if (Number.isNaN(time)) throw refusal(place, "expected a time, such as '2026-03-01' or '2026-03-01 10:30'");
     return constant(new Date(time), 'date', place);
   }
-  if (other.type === 'boolean' && /^(true|false)$/i.test(value)) return constant(/^t/i.test(value), 'boolean', place);
-  return NUMERIC.includes(other.type) && NUMBER.test(value) ? numberConstant(value, place) : literal;
+  if (other.type === 'boolean' && value.toLowerCase() === 'true') return constant(true, 'boolean', place);
+  if (other.type === 'boolean' && value.toLowerCase() === 'false') return constant(false, 'boolean', place);
+  if (NUMERIC.includes(other.type) && DECIMAL_NUMBER.test(value)) return numberConstant(value, place);
+  return operand;
 }

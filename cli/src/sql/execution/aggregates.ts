@@ -1,39 +1,119 @@
+// The states that a group keeps for its aggregates, and for its expressions that must have a single value.
 import { accumulator } from 'memoir/internal';
 
-import type { ExpressionOf, Value } from '../statement.js';
-import { calculateIntegers, compare, numberOf, valueOf, type Numeric } from './values.js';
+import { refusal, type Place } from '../refusal.js';
+import type { Expression, ExpressionOf, Value } from '../statement.js';
+import { calculateIntegers } from './arithmetic.js';
+import type { Evaluate } from './execution.js';
+import { addIfNew, compare, fromStored, keyOf, toNumeric, type Numeric } from './values.js';
 
-/** Summarizes the values of a group. It gets no nulls. */
-export interface Aggregator {
-  add(value: NonNullable<Value>): void;
+/** Receives one value for each row of a group, and computes a result from them. */
+export interface State<Input = Value> {
+  add(value: Input): void;
   result(): Value;
 }
 
-export function aggregatorOf({ name, type, place }: ExpressionOf<'aggregate'>): Aggregator {
-  if (name === 'count') return folding<number>(0, (count) => count + 1);
-  if (name === 'min' || name === 'max') {
-    const sign = name === 'min' ? -1 : 1;
-    return folding<Value>(null, (best, value) => (best === null || sign * compare(value, best) > 0 ? value : best));
-  }
-  if (type !== 'number')
-    return folding<Numeric | null>(null, (sum, value) => calculateIntegers('+', sum ?? 0, numberOf(value, place)));
-  const exact = accumulator(name === 'sum' ? 'sum' : 'average');
-  let isEmpty = true;
+type StateWithoutNulls = State<NonNullable<Value>>;
+
+/**
+ * An aggregate skips nulls, and with `distinct` the values that it has seen. Without any values, `count` is 0, and the
+ * others are null.
+ *
+ * @param holdValue is called for each value that `distinct` keeps in memory
+ */
+export function aggregateState(aggregate: ExpressionOf<'aggregate'>, holdValue: () => void): State {
+  const state = functionState(aggregate);
+  const seen = aggregate.isDistinct ? new Set<unknown>() : undefined;
   return {
     add(value) {
-      isEmpty = false;
-      exact.add(Number(numberOf(value, place)), 1);
+      if (value === null) return;
+      if (seen !== undefined) {
+        if (!addIfNew(seen, keyOf([value]))) return;
+        holdValue();
+      }
+      state.add(value);
     },
-    result: () => (isEmpty ? null : valueOf(exact.result())),
+    result: () => state.result(),
   };
 }
 
-function folding<A extends Value>(first: A, next: (state: A, value: NonNullable<Value>) => A): Aggregator {
-  let state = first;
+/**
+ * For an expression that is neither an aggregate nor a key, such as the name that goes with an id. Its result throws if
+ * it has several values in the group: SQLite would pick any, and the answer would look right.
+ *
+ * @param evaluate computes the result for a group without rows
+ */
+export function singleValueState(expression: Expression, evaluate: Evaluate): State {
+  let first: Value | undefined;
+  let hasSeveral = false;
   return {
     add(value) {
-      state = next(state, value);
+      if (first === undefined) first = value;
+      else if (!hasSeveral) hasSeveral = compare(first, value) !== 0;
     },
-    result: () => state,
+    result() {
+      if (hasSeveral) throw severalValues(expression);
+      return first === undefined ? evaluate() : first;
+    },
+  };
+}
+
+function severalValues(expression: Expression): Error {
+  const name = expression.kind === 'column' ? expression.path.join('.') : 'this expression';
+  return refusal(expression.place, `${name} has several values in a group: add it to GROUP BY, or use min() or max()`);
+}
+
+function functionState({ name, type, place }: ExpressionOf<'aggregate'>): StateWithoutNulls {
+  switch (name) {
+    case 'count':
+      return countState();
+    case 'min':
+    case 'max':
+      return extremeState(name);
+    case 'sum':
+      return type === 'number' ? realState('sum', place) : integerSumState(place);
+    case 'avg':
+      return realState('average', place);
+  }
+}
+
+function countState(): StateWithoutNulls {
+  const count = accumulator('count');
+  return { add: (value) => count.add(value, 1), result: () => count.result() as number };
+}
+
+/** The accumulator of `memoir/query` does not fit: it orders booleans, numbers and bigints by their type. */
+function extremeState(name: 'min' | 'max'): StateWithoutNulls {
+  let best: Value = null;
+  return {
+    add(value) {
+      if (best !== null) {
+        const order = compare(value, best);
+        const isBetter = name === 'min' ? order < 0 : order > 0;
+        if (!isBetter) return;
+      }
+      best = value;
+    },
+    result: () => best,
+  };
+}
+
+/** The accumulator of `memoir/query` does not fit: it rounds a sum of numbers, where this one becomes a bigint. */
+function integerSumState(place: Place): StateWithoutNulls {
+  let sum: Numeric | null = null;
+  return {
+    add(value) {
+      sum = calculateIntegers('+', sum ?? 0, toNumeric(value, place));
+    },
+    result: () => sum,
+  };
+}
+
+/** The sum is exact, and only the result is rounded, so it does not depend on the order of the rows. */
+function realState(kind: 'sum' | 'average', place: Place): StateWithoutNulls {
+  const exact = accumulator(kind);
+  return {
+    add: (value) => exact.add(Number(toNumeric(value, place)), 1),
+    result: () => fromStored(exact.result()),
   };
 }

@@ -1,46 +1,108 @@
+// The budget ends a statement that works too long or holds too much. It counts steps and values, not time and bytes, so
+// that a statement has the same outcome on every machine.
+//
+// Callers must:
+// - `spend` for work that can grow with the data, while they do it: for each row that is read or joined, each lookup,
+//   each run of a subquery, and the characters that `like` compares.
+// - `hold` the values that they collect to sort, group or remove duplicates, and `release` them when they drop them.
+//   The rows that a table access keeps do not count: they are references to rows that the view holds anyway.
+//
+// They can rely on:
+// - The call that exceeds a limit throws, so no caller checks anything.
+// - The default limits grow with the tables, so a statement may read each of its rows several times, at any size.
 import { formatCount, LIMITS } from '../limits.js';
 import { refusal, type Place } from '../refusal.js';
+import { expressionsIn, type Expression, type Select } from '../statement.js';
 
-/** Steps that each row of a table adds to the limit, so that work in proportion to the tables is never refused. */
+/** What each row of a table, and each value in it, adds to the default limits. */
 const STEPS_PER_ROW = 20;
-/** The same for values that are held. */
 const VALUES_PER_ROW = 30;
 const VALUES_PER_FIELD = 4;
 
-/** Ends a statement that works too long or holds too much. It counts, so that every machine has the same outcome. */
+/** Nodes of expressions whose evaluation counts as one step. */
+const NODES_PER_STEP = 25;
+
+/** The size of all tables of a statement. */
+interface InputSize {
+  readonly rows: number;
+  /** The values in those rows. */
+  readonly fields: number;
+}
+
 export class Budget {
-  readonly #steps: number;
-  readonly #values: number;
+  readonly #maxSteps: number;
+  readonly #maxValues: number;
   #spent = 0;
   #held = 0;
 
-  /**
-   * @param rows the rows in the tables of the statement
-   * @param fields the values in those rows
-   * @param steps replaces the usual limit of work
-   */
-  constructor(rows: number, fields: number, steps = LIMITS.steps + STEPS_PER_ROW * rows) {
-    this.#steps = steps;
-    this.#values = LIMITS.values + VALUES_PER_ROW * rows + VALUES_PER_FIELD * fields;
-  }
-
-  get spent(): number {
-    return this.#spent;
+  constructor({ rows, fields }: InputSize, maxSteps = LIMITS.steps + STEPS_PER_ROW * rows) {
+    this.#maxSteps = maxSteps;
+    this.#maxValues = LIMITS.values + VALUES_PER_ROW * rows + VALUES_PER_FIELD * fields;
   }
 
   /** A step is about the work of reading a row and testing a short condition. @throws `Failure` */
   spend(steps: number, place: Place): void {
     this.#spent += steps;
-    if (this.#spent <= this.#steps) return;
+    if (this.#spent <= this.#maxSteps) return;
     const advice = 'join tables with =, narrow the conditions, or give "memoir sql" a higher --max-steps';
-    throw refusal(place, `the statement takes more than ${formatCount(this.#steps)} steps: ${advice}`);
+    throw refusal(place, `the statement takes more than ${formatCount(this.#maxSteps)} steps: ${advice}`);
   }
 
-  /** A negative number releases values. @throws `Failure` */
+  /** @throws `Failure` */
   hold(values: number, place: Place): void {
     this.#held += values;
-    if (this.#held <= this.#values) return;
+    if (this.#held <= this.#maxValues) return;
     const advice = 'add LIMIT, select fewer columns, or narrow the conditions';
-    throw refusal(place, `the statement holds more than ${formatCount(this.#values)} values in memory: ${advice}`);
+    throw refusal(place, `the statement holds more than ${formatCount(this.#maxValues)} values in memory: ${advice}`);
   }
+
+  release(values: number): void {
+    this.#held -= values;
+  }
+}
+
+/** Counts the rows that one run of a `select` holds against the budget. */
+export class HeldRows {
+  readonly #budget: Budget;
+  readonly #valuesPerRow: number;
+  readonly #place: Place;
+  #rows = 0;
+
+  constructor(budget: Budget, valuesPerRow: number, place: Place) {
+    this.#budget = budget;
+    this.#valuesPerRow = valuesPerRow;
+    this.#place = place;
+  }
+
+  holdRow(): void {
+    this.#rows++;
+    this.#budget.hold(this.#valuesPerRow, this.#place);
+  }
+
+  releaseRows(count: number): void {
+    this.#rows -= count;
+    this.#budget.release(count * this.#valuesPerRow);
+  }
+
+  releaseAll(): void {
+    this.releaseRows(this.#rows);
+  }
+}
+
+/** The steps that one row of a `select` counts for: more than one if its expressions are large. */
+export function stepsPerRowOf(select: Select): number {
+  let nodes = 0;
+  for (const expression of expressionsIn(select)) nodes += evaluatedNodes(expression);
+  return Math.max(1, nodes / NODES_PER_STEP);
+}
+
+/** The constants of `in` do not count, because they are a set. A subquery spends for its own work. */
+function evaluatedNodes({ kind, operands }: Expression): number {
+  const evaluated = kind === 'in' ? operands.filter((operand) => operand.kind !== 'constant') : operands;
+  return evaluated.reduce((sum, operand) => sum + evaluatedNodes(operand), 1);
+}
+
+/** Where an error about the budget of a whole `select` points: at its first output column. */
+export function placeOfSelect({ outputs }: Select): Place {
+  return outputs[0]!.expression.place;
 }

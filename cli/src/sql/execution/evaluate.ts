@@ -1,200 +1,121 @@
-import { compilePath } from 'memoir/internal';
-
+// Compiles expressions to functions of the current rows.
 import { refusal } from '../refusal.js';
-import type { ComparisonOperator, Expression, ExpressionOf, Select, Value } from '../statement.js';
-import type { Evaluate, Execution } from './execution.js';
+import type { Expression, ExpressionOf, Value } from '../statement.js';
+import { calculateIntegers, calculateReals } from './arithmetic.js';
+import { compileColumn, type Evaluate, type Execution } from './execution.js';
 import { LikePattern } from './like.js';
-import { calculateFloats, calculateIntegers, compare, describe, keyOf, numberOf, valueOf, ValueSet } from './values.js';
+import { and, asPredicate, comparison, InSet, not, or, type Predicate } from './logic.js';
+import { compileExists, compileInSelect } from './subqueries.js';
+import { describeType, toNumeric } from './values.js';
 
-/** Compiles the parts of an expression that it knows better, such as aggregates. Undefined for the others. */
-export type Substitute = (part: Expression) => Evaluate | undefined;
+/**
+ * Is asked for each node of an expression, from the top down, and may compile it in its own way: that is how aggregates
+ * read their group. It returns undefined for a node that is compiled as usual.
+ */
+export type Substitute = (node: Expression) => Evaluate | undefined;
 
-const COMPARISONS: Readonly<Record<ComparisonOperator, (order: number) => boolean>> = {
-  is: (order) => order === 0,
-  '=': (order) => order === 0,
-  '<>': (order) => order !== 0,
-  '<': (order) => order < 0,
-  '<=': (order) => order <= 0,
-  '>': (order) => order > 0,
-  '>=': (order) => order >= 0,
-};
-
-/** Steps that the start of a subquery counts for. */
-const SUBQUERY_STEPS = 4;
-/** The most values that the remembered answers of a subquery hold. */
-const REMEMBERED_MAX = 100_000;
-
-/** Compiles an expression with SQL's rules for null. */
+/** @param substitute is needed if the expression has an aggregate */
 export function compile(expression: Expression, execution: Execution, substitute?: Substitute): Evaluate {
   const substituted = substitute?.(expression);
   if (substituted !== undefined) return substituted;
-  const inner = (operand: Expression): Evaluate => compile(operand, execution, substitute);
+  const compileOperand = (operand: Expression): Evaluate => compile(operand, execution, substitute);
+  const compilePredicate = (operand: Expression): Predicate => asPredicate(operand, compileOperand(operand));
   const { operands } = expression;
   switch (expression.kind) {
     case 'constant':
       return () => expression.value;
-    case 'column': {
-      const { rows } = execution;
-      const { slot } = expression.source;
-      const read = compilePath(expression.path);
-      return () => valueOf(read(rows[slot]));
-    }
+    case 'column':
+      return compileColumn(expression, execution);
     case 'arithmetic':
-      return compileArithmetic(expression, inner(operands[0]!), inner(operands[1]!));
+      return compileArithmetic(expression, compileOperand(operands[0]!), compileOperand(operands[1]!));
     case 'comparison':
-      return compileComparison(expression.operator, inner(operands[0]!), inner(operands[1]!));
+      return comparison(expression.operator, compileOperand(operands[0]!), compileOperand(operands[1]!));
     case 'and':
-    case 'or': {
-      const tests = operands.map((operand) => truthOf(inner(operand), operand));
-      return junction(tests, expression.kind === 'or');
-    }
-    case 'not': {
-      const test = truthOf(inner(operands[0]!), operands[0]!);
-      return () => {
-        const truth = test();
-        return truth === null ? null : !truth;
-      };
-    }
-    case 'coalesce': {
-      const choices = operands.map(inner);
-      return () => choices.reduce<Value>((found, choice) => found ?? choice(), null);
-    }
+      return and(operands.map(compilePredicate));
+    case 'or':
+      return or(operands.map(compilePredicate));
+    case 'not':
+      return not(compilePredicate(operands[0]!));
+    case 'coalesce':
+      return compileCoalesce(operands.map(compileOperand));
     case 'in':
-      return compileIn(operands, inner);
+      return compileIn(operands, compileOperand);
     case 'like':
-      return compileLike(expression, inner(operands[0]!), inner(operands[1]!), execution);
+      return compileLike(expression, compileOperand(operands[0]!), compileOperand(operands[1]!), execution);
     case 'exists':
-      return remembered(expression.select, execution, (results) => hasAny(results));
+      return compileExists(expression.select, execution);
     case 'inSelect':
-      return compileInSelect(expression.select, inner(operands[0]!), execution);
+      return compileInSelect(compileOperand(operands[0]!), expression.select, execution);
     case 'aggregate':
       throw new Error('an aggregate is computed by its group');
   }
 }
 
-/** Compiles conditions to a test of whether all are true. */
-export function compileTest(
+/** Compiles the conditions of a clause. The current rows pass if all are true: unknown rejects them, as false does. */
+export function compileFilter(
   conditions: readonly Expression[],
   execution: Execution,
   substitute?: Substitute,
 ): () => boolean {
-  const tests = conditions.map((condition) => truthOf(compile(condition, execution, substitute), condition));
+  const predicates = conditions.map((condition) => asPredicate(condition, compile(condition, execution, substitute)));
   return () => {
-    for (const test of tests) if (test() !== true) return false;
+    for (const predicate of predicates) if (predicate() !== true) return false;
     return true;
-  };
-}
-
-/** True, false, or null for unknown. */
-type Truth = () => boolean | null;
-
-function truthOf(evaluate: Evaluate, { type, place }: Expression): Truth {
-  if (type === 'boolean') return evaluate as Truth;
-  return () => {
-    const value = evaluate();
-    return value === null ? null : Number(numberOf(value, place)) !== 0;
-  };
-}
-
-/** @param decisive the truth of one operand that decides the whole: true for `or`, false for `and` */
-function junction(tests: readonly Truth[], decisive: boolean): Truth {
-  return () => {
-    let result: boolean | null = !decisive;
-    for (const test of tests) {
-      const truth = test();
-      if (truth === decisive) return decisive;
-      if (truth === null) result = null;
-    }
-    return result;
-  };
-}
-
-function compileComparison(operator: ComparisonOperator, left: Evaluate, right: Evaluate): Truth {
-  const holds = COMPARISONS[operator];
-  return () => {
-    const a = left();
-    const b = right();
-    return (a === null || b === null) && operator !== 'is' ? null : holds(compare(a, b));
   };
 }
 
 function compileArithmetic(expression: ExpressionOf<'arithmetic'>, left: Evaluate, right: Evaluate): Evaluate {
   const { operator, type, operands } = expression;
   return () => {
-    const first = left();
-    const second = right();
-    if (first === null || second === null) return null;
-    const a = numberOf(first, operands[0]!.place);
-    const b = numberOf(second, operands[1]!.place);
-    return type === 'number' ? calculateFloats(operator, Number(a), Number(b)) : calculateIntegers(operator, a, b);
+    const leftValue = left();
+    const rightValue = right();
+    if (leftValue === null || rightValue === null) return null;
+    const a = toNumeric(leftValue, operands[0]!.place);
+    const b = toNumeric(rightValue, operands[1]!.place);
+    return type === 'number' ? calculateReals(operator, Number(a), Number(b)) : calculateIntegers(operator, a, b);
   };
 }
 
-function compileIn([operand, ...items]: readonly Expression[], inner: (part: Expression) => Evaluate): Truth {
-  const value = inner(operand!);
-  const constants = new ValueSet();
-  const tests: Truth[] = [() => constants.has(value())];
+function compileCoalesce(operands: readonly Evaluate[]): Evaluate {
+  return () => {
+    for (const operand of operands) {
+      const value = operand();
+      if (value !== null) return value;
+    }
+    return null;
+  };
+}
+
+/** The constants of the list become a set. Each other item is compared by itself. */
+function compileIn(
+  [operand, ...items]: readonly Expression[],
+  compileOperand: (operand: Expression) => Evaluate,
+): Predicate {
+  const value = compileOperand(operand!);
+  const constants = new InSet();
+  const comparisons: Predicate[] = [];
   for (const item of items) {
     if (item.kind === 'constant') constants.add(item.value);
-    else tests.push(compileComparison('=', value, inner(item)));
+    else comparisons.push(comparison('=', value, compileOperand(item)));
   }
-  return junction(tests, true);
+  return or([() => constants.contains(value()), ...comparisons]);
 }
 
-function compileLike(like: ExpressionOf<'like'>, value: Evaluate, pattern: Evaluate, { budget }: Execution): Truth {
+function compileLike(like: ExpressionOf<'like'>, text: Evaluate, pattern: Evaluate, { budget }: Execution): Predicate {
   const spend = (steps: number): void => budget.spend(steps, like.place);
-  const textOf = (given: NonNullable<Value>): string => {
-    if (given instanceof Date) return given.toISOString();
-    if (typeof given !== 'object') return String(given);
-    throw refusal(like.place, `LIKE needs text, but a row has ${describe(given)}`);
+  const toText = (value: NonNullable<Value>): string => {
+    if (value instanceof Date) return value.toISOString();
+    if (typeof value !== 'object') return String(value);
+    throw refusal(like.place, `LIKE needs text, but a row has ${describeType(value)}`);
   };
-  let last: { readonly source: Value; readonly compiled: LikePattern } | undefined;
+  // Most patterns are constants, so the last one is kept.
+  let last: { readonly patternValue: Value; readonly parsed: LikePattern } | undefined;
   return () => {
-    const text = value();
-    const source = pattern();
-    if (text === null || source === null) return null;
-    if (last?.source !== source)
-      last = { source, compiled: new LikePattern(textOf(source), like.escape, like.foldsAllLetters) };
-    return last.compiled.matches(textOf(text), spend);
-  };
-}
-
-function compileInSelect(select: Select, value: Evaluate, execution: Execution): Truth {
-  const { place } = select.outputs[0]!.expression;
-  const values = remembered(select, execution, (results) => {
-    const set = new ValueSet();
-    for (const [item] of results) if (set.add(item!)) execution.budget.hold(1, place);
-    execution.budget.hold(-set.size, place);
-    return set;
-  });
-  return () => values().has(value());
-}
-
-function hasAny(results: Iterable<unknown>): boolean {
-  for (const _ of results) return true;
-  return false;
-}
-
-/** Runs a subquery once for the same values of the enclosing queries, and so only once if it reads none of them. */
-function remembered<A extends boolean | ValueSet>(
-  select: Select,
-  execution: Execution,
-  summarize: (results: Iterable<readonly Value[]>) => A,
-): () => A {
-  const results = execution.compileSubquery(select, execution);
-  const outer = select.outerColumns.map((column) => compile(column, execution));
-  const { place } = select.outputs[0]!.expression;
-  const answers = new Map<unknown, A>();
-  let held = 0;
-  return () => {
-    const key = outer.length === 0 ? null : keyOf(outer.map((evaluate) => evaluate()));
-    let answer = answers.get(key);
-    if (answer !== undefined) return answer;
-    if (held > REMEMBERED_MAX) answers.clear();
-    if (answers.size === 0) held = 0;
-    execution.budget.spend(SUBQUERY_STEPS, place);
-    answers.set(key, (answer = summarize(results())));
-    held += 1 + (answer instanceof ValueSet ? answer.size : 0);
-    return answer;
+    const textValue = text();
+    const patternValue = pattern();
+    if (textValue === null || patternValue === null) return null;
+    if (last?.patternValue !== patternValue)
+      last = { patternValue, parsed: new LikePattern(toText(patternValue), like.escape, like.foldsAllLetters) };
+    return last.parsed.matches(toText(textValue), spend);
   };
 }

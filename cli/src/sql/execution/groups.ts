@@ -1,151 +1,168 @@
+// Hash aggregation: reads all rows of a join into groups, and then makes each group current in turn.
+//
+// Callers must:
+// - compile the outputs and sort keys with `substitute`, before the first call of `aggregate`. Compiling tells the
+//   groups what they have to compute.
+// - evaluate those expressions only while a group is current, and stop using the groups of one call before the next.
+//
+// They can rely on:
+// - Rows with equal keys are one group, and null equals null. Groups come in the order of their first rows.
+// - Without keys there is exactly one group, also if there are no rows. Its columns are then null.
+// - `advance` stops only at groups for which `having` is true. The current rows are then the first rows of the group.
+// - An expression that is neither a key nor an aggregate throws if it has several values in the group. It does so when
+//   it is evaluated, so the outputs of a group that `having` rejects cause no such error.
+// - The groups count against the budget until the next call of `aggregate`.
 import type { Row } from '../../data/schema.js';
-import { refusal } from '../refusal.js';
 import {
   aggregateIn,
-  isSame,
-  sourcesIn,
+  columnsIn,
+  isSameExpression,
+  isSubquery,
   type Expression,
   type ExpressionOf,
   type Select,
-  type Value,
+  type Subquery,
 } from '../statement.js';
-import { aggregatorOf, type Aggregator } from './aggregates.js';
-import { compile, compileTest, type Substitute } from './evaluate.js';
-import type { Evaluate, Execution } from './execution.js';
-import type { Next } from './join.js';
-import { compare, keyOf, ValueSet } from './values.js';
+import { aggregateState, singleValueState, type State } from './aggregates.js';
+import { placeOfSelect } from './budget.js';
+import { compile, compileFilter, type Substitute } from './evaluate.js';
+import type { Advance, Evaluate, Execution } from './execution.js';
+import { keyOf } from './values.js';
 
 /** Something that is computed from all rows of a group. */
 interface Measure {
-  readonly evaluate: Evaluate;
-  readonly start: () => { add(value: Value): void; result(): Value };
+  /** The value that the current rows add to the state. */
+  readonly input: Evaluate;
+  readonly createState: () => State;
 }
 
 interface Group {
-  /** Its first rows. */
-  readonly rows: readonly (Row | undefined)[];
-  readonly measures: readonly ReturnType<Measure['start']>[];
+  /** The row of each source that started the group, in the order of `from`. */
+  readonly firstRows: readonly (Row | undefined)[];
+  /** One for each measure. */
+  readonly states: readonly State[];
 }
 
-/** The memory of a measure, counted in values. */
-const MEASURE_VALUES = 6;
+/** The memory of a state, counted in values. */
+const VALUES_PER_STATE = 6;
 
-/** Turns the rows of a join into groups. */
 export class Groups {
   readonly #select: Select;
   readonly #execution: Execution;
   readonly #keys: readonly Evaluate[];
   readonly #measures: Measure[] = [];
-  readonly #having: () => boolean;
+  readonly #passesHaving: () => boolean;
   #current: Group | undefined;
-  #held = 0;
+  #heldValues = 0;
 
   constructor(select: Select, execution: Execution) {
     this.#select = select;
     this.#execution = execution;
     this.#keys = select.groupBy!.map((key) => compile(key, execution));
-    this.#having = compileTest(select.having === undefined ? [] : [select.having], execution, this.substitute);
+    this.#passesHaving = compileFilter(select.having === undefined ? [] : [select.having], execution, this.substitute);
   }
 
-  /** Makes an expression read the current group. All must be compiled before `of` is called. */
-  readonly substitute: Substitute = (part) => {
-    if (part.kind === 'aggregate') return this.#read(this.#aggregate(part));
-    // A key is computed from the first rows of the group.
-    if (this.#select.groupBy!.some((key) => isSame(key, part))) return compile(part, this.#execution);
-    if (aggregateIn(part) === undefined) return this.#isGrouped(part) ? this.#read(this.#single(part)) : undefined;
-    if (!('select' in part)) return undefined;
-    // The subquery reads the first rows of the group, which must stand for all.
-    const checks = part.select.outerColumns.map((column) => compile(column, this.#execution, this.substitute));
-    const evaluate = compile(part, this.#execution, (inner) => (inner === part ? undefined : this.substitute(inner)));
-    return () => {
-      for (const check of checks) check();
-      return evaluate();
-    };
+  /** Makes an expression read the current group. */
+  readonly substitute: Substitute = (node) => {
+    if (node.kind === 'aggregate') return this.#compileAggregate(node);
+    // A key is the same in all rows of the group, so it is computed from the first ones.
+    if (this.#isKey(node)) return compile(node, this.#execution);
+    const hasAggregate = aggregateIn(node) !== undefined;
+    if (hasAggregate) return isSubquery(node) ? this.#compileAggregateInSelect(node) : undefined;
+    return this.#readsOwnTables(node) ? this.#compileSingleValue(node) : undefined;
   };
 
-  /** Reads all rows, and returns a way through the groups that meet `having`. */
-  of(nextRow: Next): Next {
-    const groups = new Map<unknown, Group>();
-    const keys = this.#keys;
-    const measures = this.#measures;
-    // The groups of an earlier run of this subquery are gone.
-    this.#hold(-this.#held);
-    while (nextRow()) {
-      const key = keys.length === 0 ? null : keyOf(keys.map((evaluate) => evaluate()));
-      let group = groups.get(key);
-      if (group === undefined) groups.set(key, (group = this.#start()));
-      for (let i = 0; i < measures.length; i++) group.measures[i]!.add(measures[i]!.evaluate());
-    }
-    const { rows } = this.#execution;
-    const { sources } = this.#select;
-    if (keys.length === 0 && groups.size === 0) groups.set(null, { ...this.#start(), rows: [] });
-    const remaining = groups.values();
+  /** Reads all rows of a join. The result advances through the groups that meet `having`. */
+  aggregate(advanceJoin: Advance): Advance {
+    // A subquery runs many times, and the groups of its previous run are gone.
+    this.#execution.budget.release(this.#heldValues);
+    this.#heldValues = 0;
+    const remaining = this.#collect(advanceJoin).values();
     return () => {
+      // Leaving the loop does not close the iterator of a Map, so the next call continues after this group.
       for (const group of remaining) {
-        this.#current = group;
-        for (const [i, { slot }] of sources.entries()) rows[slot] = group.rows[i];
-        if (this.#having()) return true;
+        this.#makeCurrent(group);
+        if (this.#passesHaving()) return true;
       }
       return false;
     };
   }
 
-  #start(): Group {
-    const rows = this.#select.sources.map(({ slot }) => this.#execution.rows[slot]);
-    this.#hold(this.#keys.length + rows.length + MEASURE_VALUES * this.#measures.length);
-    return { rows, measures: this.#measures.map(({ start }) => start()) };
+  #collect(advanceJoin: Advance): ReadonlyMap<unknown, Group> {
+    const groups = new Map<unknown, Group>();
+    const keys = this.#keys;
+    const measures = this.#measures;
+    while (advanceJoin()) {
+      const key = keys.length === 0 ? null : keyOf(keys.map((evaluate) => evaluate()));
+      let group = groups.get(key);
+      if (group === undefined) {
+        group = this.#createGroup();
+        groups.set(key, group);
+      }
+      for (let i = 0; i < measures.length; i++) group.states[i]!.add(measures[i]!.input());
+    }
+    if (keys.length === 0 && groups.size === 0) groups.set(null, { ...this.#createGroup(), firstRows: [] });
+    return groups;
+  }
+
+  #createGroup(): Group {
+    const firstRows = this.#select.sources.map(({ slot }) => this.#execution.currentRows[slot]);
+    this.#hold(this.#keys.length + firstRows.length + VALUES_PER_STATE * this.#measures.length);
+    return { firstRows, states: this.#measures.map(({ createState }) => createState()) };
+  }
+
+  #makeCurrent(group: Group): void {
+    this.#current = group;
+    const { currentRows } = this.#execution;
+    for (const [i, { slot }] of this.#select.sources.entries()) currentRows[slot] = group.firstRows[i];
   }
 
   #hold(values: number): void {
-    this.#held += values;
-    this.#execution.budget.hold(values, this.#select.outputs[0]!.expression.place);
+    this.#heldValues += values;
+    this.#execution.budget.hold(values, placeOfSelect(this.#select));
   }
 
-  #isGrouped(part: Expression): boolean {
-    return [...sourcesIn(part)].some((source) => this.#select.sources.includes(source));
+  #isKey(node: Expression): boolean {
+    return this.#select.groupBy!.some((key) => isSameExpression(key, node));
   }
 
-  #read(measure: Measure): Evaluate {
-    const position = this.#measures.push(measure) - 1;
-    return () => this.#current!.measures[position]!.result();
+  /** False for constants and outer references, which are the same in all rows. */
+  #readsOwnTables(node: Expression): boolean {
+    return columnsIn(node).some(({ source }) => this.#select.sources.includes(source));
   }
 
-  #aggregate(aggregate: ExpressionOf<'aggregate'>): Measure {
+  #compileAggregate(aggregate: ExpressionOf<'aggregate'>): Evaluate {
     const [operand] = aggregate.operands;
-    const start = (): Aggregator => {
-      const aggregator = aggregatorOf(aggregate);
-      const seen = aggregate.isDistinct ? new ValueSet() : undefined;
-      const add = (value: Value): void => {
-        if (value === null || seen?.add(value) === false) return;
-        if (seen !== undefined) this.#hold(1);
-        aggregator.add(value);
-      };
-      return { add, result: () => aggregator.result() };
-    };
-    return { evaluate: operand === undefined ? () => true : compile(operand, this.#execution), start };
+    // `count(*)` counts a value that is never null.
+    const input = operand === undefined ? () => true : compile(operand, this.#execution);
+    const holdValue = (): void => this.#hold(1);
+    return this.#addMeasure({ input, createState: () => aggregateState(aggregate, holdValue) });
+  }
+
+  #compileSingleValue(node: Expression): Evaluate {
+    const input = compile(node, this.#execution);
+    return this.#addMeasure({ input, createState: () => singleValueState(node, input) });
   }
 
   /**
-   * An expression without an aggregate that is not a key, such as the name that goes with an id. It must have
-   * one value in a group: SQLite would pick any, and the answer would look right.
+   * For `count(*) in (select …)`, which can be evaluated only when the group is complete. The subquery then reads the
+   * first rows of the group, so each of its outer references must have a single value. Evaluating them checks that.
    */
-  #single(part: Expression): Measure {
-    const evaluate = compile(part, this.#execution);
-    const start: Measure['start'] = () => {
-      let first: Value | undefined;
-      let differs = false;
-      return {
-        add(value) {
-          if (first === undefined) first = value;
-          else differs ||= compare(first, value) !== 0;
-        },
-        result() {
-          if (!differs) return first === undefined ? evaluate() : first;
-          const name = part.kind === 'column' ? part.path.join('.') : 'this expression';
-          throw refusal(part.place, `${name} has several values in a group: add it to GROUP BY, or use min() or max()`);
-        },
-      };
+  #compileAggregateInSelect(subquery: Subquery): Evaluate {
+    const execution = this.#execution;
+    const checks = subquery.select.outerColumns.map((column) => compile(column, execution, this.substitute));
+    const substituteInOperand: Substitute = (node) => (node === subquery ? undefined : this.substitute(node));
+    const evaluate = compile(subquery, execution, substituteInOperand);
+    return () => {
+      for (const check of checks) check();
+      return evaluate();
     };
-    return { evaluate, start };
+  }
+
+  /** Returns a function that reads the result of the measure for the current group. */
+  #addMeasure(measure: Measure): Evaluate {
+    const index = this.#measures.length;
+    this.#measures.push(measure);
+    return () => this.#current!.states[index]!.result();
   }
 }

@@ -1,171 +1,188 @@
-import { conjunctsOf, sourcesIn, type Expression, type Select, type Source } from '../statement.js';
+// Plans the join of a `select` as nested loops. It tries each table as the outermost loop, and then keeps adding the
+// table that costs least, preferring one that is found by equality. The cheapest of these orders is the plan.
+//
+// Callers must give the conditions split at `and`, and the `on` of a left join must read no later table of `from`.
+//
+// They can rely on:
+// - Every table has one loop. The right side of a left join is never the first, and comes after all tables that its
+//   `on` reads.
+// - Every condition is tested as early as it can be: before the loops if it reads no table of this `select`, by the
+//   access path if it reads one table and nothing else, and otherwise in the loop of the last table that it reads.
+// - The `on` of a left join stays with its table, and decides which rows match. Other conditions on that table are
+//   filters, which also see its null-extended rows.
+// - The estimates decide only the work, and the order of rows where `order by` leaves it open. Planning reads no rows.
+import { sourcesIn, type Expression, type Select, type Source } from '../statement.js';
+import { stepsPerRowOf } from './budget.js';
 import type { Execution } from './execution.js';
-import { TableAccess, type Access } from './table-access.js';
+import { reduceOuterJoins } from './outer-joins.js';
+import { TableAccess, type AccessPath } from './table-access.js';
 
-/** One table of a join. */
-export interface Step {
+export interface JoinPlan {
+  /** The conditions that read none of the tables. They are tested once, before the loops. */
+  readonly oneTimeFilters: readonly Expression[];
+  /** The outermost first. */
+  readonly loops: readonly Loop[];
+  /** The number of leading sort keys that the rows are sorted by. */
+  readonly presortedKeys: number;
+  /** The steps of work that one row counts for. */
+  readonly stepsPerRow: number;
+}
+
+/** The loop over one table. */
+export interface Loop {
   readonly source: Source;
-  readonly access: Access;
-  /** For a left join: the conditions of `on` that the access leaves open. */
-  readonly on: readonly Expression[] | undefined;
-  /** The conditions that can be tested from this table on. */
+  readonly path: AccessPath;
+  readonly isLeftJoin: boolean;
+  /** The conditions of a left join, apart from the table's own. Empty for an inner join. */
+  readonly on: readonly Expression[];
+  /** The conditions that a row must meet to be passed on, also if it is null-extended. */
   readonly filters: readonly Expression[];
 }
 
-export interface JoinPlan {
-  /** The conditions that read none of the tables. */
-  readonly preconditions: readonly Expression[];
-  readonly steps: readonly Step[];
-  /** The number of leading terms of `order by` that the rows come sorted by. */
-  readonly sortedTerms: number;
-  /** The steps of work that one row counts for. */
-  readonly rowSteps: number;
-}
-
-/** A condition with the tables of this `select` that it reads. */
 interface Conjunct {
   readonly expression: Expression;
+  /** The tables of this `select` that it reads. */
   readonly sources: readonly Source[];
-  /** True if it reads exactly one table, and none of an enclosing query. */
-  readonly isLocal: boolean;
+  /** The table that it reads, if it reads only one, and no outer reference. */
+  readonly onlySource: Source | undefined;
 }
 
+/** A table with its conditions, which are the same in every order. */
 interface Table {
   readonly source: Source;
+  /** Tests the table's own conditions. */
   readonly access: TableAccess;
-  readonly on: readonly Conjunct[] | undefined;
+  readonly isLeftJoin: boolean;
+  /** The conditions of a left join, apart from the table's own. Empty for an inner join. */
+  readonly on: readonly Conjunct[];
+  /** The remaining conditions that read this table. It tests those for which it is the last table in the order. */
+  readonly filters: readonly Conjunct[];
 }
 
-/** Parts of expressions that count as one step for each row. */
-const PARTS_PER_STEP = 25;
+/** One order of the tables. */
+interface Candidate {
+  readonly loops: readonly Loop[];
+  readonly presortedKeys: number;
+  readonly cost: number;
+}
 
-/** Orders the tables of a `select`. It tries each as the first, and then always adds the one that costs least. */
-export function planJoins(select: Select, execution: Execution): JoinPlan {
-  const rowSteps = Math.max(1, workOf(select) / PARTS_PER_STEP);
-  const { conditions, leftJoins } = withoutNeedlessLeftJoins(select);
-  const all = conditions.map((condition) => conjunctOf(condition, select));
-  const isOwn = ({ isLocal, sources }: Conjunct, source: Source): boolean => isLocal && sources[0] === source;
+export function planJoin(select: Select, execution: Execution): JoinPlan {
+  const stepsPerRow = stepsPerRowOf(select);
+  const { conditions, leftJoins } = reduceOuterJoins(select);
+  const where = conditions.map((condition) => conjunctOf(condition, select));
   const tables = select.sources.map((source): Table => {
-    const on = leftJoins.get(source)?.map((condition) => conjunctOf(condition, select));
-    const own = (on ?? all).filter((conjunct) => isOwn(conjunct, source)).map(({ expression }) => expression);
-    const access = new TableAccess(source, own, rowSteps, execution);
-    return { source, access, on: on?.filter((conjunct) => !isOwn(conjunct, source)) };
+    const leftJoinOn = leftJoins.get(source)?.map((condition) => conjunctOf(condition, select));
+    const { own, ...others } = distributeConditions(source, where, leftJoinOn);
+    const access = new TableAccess(source, expressionsOf(own), stepsPerRow, execution);
+    return { source, access, isLeftJoin: leftJoins.has(source), ...others };
   });
-  const shared = all.filter(({ isLocal, sources }) => !isLocal || leftJoins.has(sources[0]!));
-  const plans = tables
-    .filter(({ on }) => on === undefined)
-    .map((first) => withShortcut(select, first, orderFrom(first, tables, shared)));
-  const [best] = plans.sort((a, b) => a.cost - b.cost);
-  const preconditions = all.filter(({ sources }) => sources.length === 0).map(({ expression }) => expression);
-  return { preconditions, steps: best?.steps ?? [], sortedTerms: best?.sortedTerms ?? 0, rowSteps };
+  const candidates = tables
+    .filter(({ isLeftJoin }) => !isLeftJoin)
+    .map((first) => applyLimit(select, first.access, greedyOrder(first, tables)));
+  const oneTimeFilters = expressionsOf(where.filter(({ sources }) => sources.length === 0));
+  if (tables.length === 0) return { oneTimeFilters, loops: [], presortedKeys: 0, stepsPerRow };
+  const { loops, presortedKeys } = cheapest(candidates, ({ cost }) => cost);
+  return { oneTimeFilters, loops, presortedKeys, stepsPerRow };
 }
 
-function orderFrom(first: Table, tables: readonly Table[], shared: readonly Conjunct[]): readonly Step[] {
-  const steps = [stepOf(first, [], shared)];
-  let { rows } = steps[0]!.access;
-  while (steps.length < tables.length) {
-    const placed = steps.map(({ source }) => source);
-    const costOf = ({ access }: Step): number => access.setup + rows * (access.cost + access.rows);
-    const [next] = tables
-      .filter(({ source, on = [] }) => !placed.includes(source) && on.every((one) => isReady(one, source, placed)))
-      .map((table) => stepOf(table, placed, shared))
-      .sort((a, b) => Number(b.access.isKeyed) - Number(a.access.isKeyed) || costOf(a) - costOf(b));
-    steps.push(next!);
-    rows *= fanOut(next!);
+function conjunctOf(expression: Expression, select: Select): Conjunct {
+  const withOuter = [...sourcesIn(expression)];
+  const sources = withOuter.filter((source) => select.sources.includes(source));
+  return { expression, sources, onlySource: withOuter.length === 1 ? sources[0] : undefined };
+}
+
+function expressionsOf(conjuncts: readonly Conjunct[]): readonly Expression[] {
+  return conjuncts.map(({ expression }) => expression);
+}
+
+/** Sorts the conditions of a table by where they are tested. Its own are those that it can test while it is read. */
+function distributeConditions(
+  source: Source,
+  where: readonly Conjunct[],
+  leftJoinOn: readonly Conjunct[] | undefined,
+): Readonly<Record<'own' | 'on' | 'filters', readonly Conjunct[]>> {
+  const isOwn = ({ onlySource }: Conjunct): boolean => onlySource === source;
+  const isShared = (conjunct: Conjunct): boolean => !isOwn(conjunct);
+  const onTable = where.filter(({ sources }) => sources.includes(source));
+  if (leftJoinOn === undefined) return { own: onTable.filter(isOwn), on: [], filters: onTable.filter(isShared) };
+  return { own: leftJoinOn.filter(isOwn), on: leftJoinOn.filter(isShared), filters: onTable };
+}
+
+function greedyOrder(first: Table, tables: readonly Table[]): readonly Loop[] {
+  const outermost = loopOver(first, []);
+  const loops = [outermost];
+  let outerRows = outermost.path.rowsPerScan;
+  while (loops.length < tables.length) {
+    const placed = loops.map(({ source }) => source);
+    const possible = tables.filter((table) => canBeNext(table, placed)).map((table) => loopOver(table, placed));
+    const next = bestNextLoop(possible, outerRows);
+    loops.push(next);
+    outerRows *= rowsPerOuterRow(next);
   }
-  return steps;
+  return loops;
 }
 
-function stepOf({ source, access, on }: Table, placed: readonly Source[], shared: readonly Conjunct[]): Step {
-  const filters = shared
-    .filter((conjunct) => conjunct.sources.includes(source) && isReady(conjunct, source, placed))
-    .map(({ expression }) => expression);
-  const open = on?.map(({ expression }) => expression);
-  return { source, access: access.joinedBy(open ?? filters), on: open, filters };
+function canBeNext({ source, on }: Table, placed: readonly Source[]): boolean {
+  return !placed.includes(source) && on.every((conjunct) => canBeTested(conjunct, source, placed));
 }
 
-function isReady({ sources }: Conjunct, next: Source, placed: readonly Source[]): boolean {
+function canBeTested({ sources }: Conjunct, next: Source, placed: readonly Source[]): boolean {
   return sources.every((source) => source === next || placed.includes(source));
 }
 
-/** Estimates the cost of an order. With a limit, the first table may be read only in part. */
-function withShortcut(
-  select: Select,
-  first: Table,
-  steps: readonly Step[],
-): { readonly steps: readonly Step[]; readonly sortedTerms: number; readonly cost: number } {
-  const [head, ...rest] = steps as [Step, ...Step[]];
-  const wanted = select.offset + select.limit;
-  const whole = { steps, sortedTerms: 0, cost: estimate(steps).cost };
-  if (wanted === Infinity || select.groupBy !== undefined || head.filters.length > 0) return whole;
-  if (select.orderBy.length === 0) {
-    if (rest.length > 0 || select.isDistinct) return whole;
-    return { ...whole, steps: [{ ...head, access: first.access.all(wanted) }] };
-  }
-  const access = first.access.ordered(select.orderBy, wanted);
-  if (access === undefined) return whole;
-  const share = Math.min(1, wanted / Math.max(1, estimate(steps).rows));
-  const { cost } = estimate([{ ...head, access: { ...access, rows: access.rows * share } }, ...rest]);
-  return { steps: [{ ...head, access }, ...rest], sortedTerms: access.terms, cost };
+/** A table that is joined by equality is preferred at any cost, because another may multiply the rows. */
+function bestNextLoop(possible: readonly Loop[], outerRows: number): Loop {
+  const keyed = possible.filter(({ path }) => path.isKeyed);
+  const costOf = ({ path }: Loop): number => path.startupCost + outerRows * (path.costPerScan + path.rowsPerScan);
+  return cheapest(keyed.length > 0 ? keyed : possible, costOf);
 }
 
-function estimate(steps: readonly Step[]): { readonly cost: number; readonly rows: number } {
+function loopOver(table: Table, placed: readonly Source[]): Loop {
+  const { source, access, isLeftJoin } = table;
+  const on = expressionsOf(table.on);
+  const filters = expressionsOf(table.filters.filter((conjunct) => canBeTested(conjunct, source, placed)));
+  // A left join must not skip rows by its filters: it would then null-extend a row that has a match.
+  return { source, path: access.joinPath(isLeftJoin ? on : filters), isLeftJoin, on, filters };
+}
+
+/** Estimates the cost of an order. With a limit, it changes the outermost loop to read only a part of its table. */
+function applyLimit(select: Select, outermostTable: TableAccess, loops: readonly Loop[]): Candidate {
+  const [outermost, ...inner] = loops as [Loop, ...Loop[]];
+  const withPath = (path: AccessPath): readonly Loop[] => [{ ...outermost, path }, ...inner];
+  const { cost, rows } = estimate(loops);
+  const unchanged = { loops, presortedKeys: 0, cost };
+  const wantedRows = select.offset + select.limit;
+  // A group needs all its rows. Filters of the outermost loop have outer references, which its path may look up.
+  if (wantedRows === Infinity || select.groupBy !== undefined || outermost.filters.length > 0) return unchanged;
+
+  if (select.orderBy.length === 0) {
+    const returnsEachRow = inner.length === 0 && !select.isDistinct;
+    return returnsEachRow ? { ...unchanged, loops: withPath(outermostTable.materializedPath(wantedRows)) } : unchanged;
+  }
+
+  const ordered = outermostTable.orderedPath(select.orderBy, wantedRows);
+  if (ordered === undefined) return unchanged;
+  const shareRead = Math.min(1, wantedRows / Math.max(1, rows));
+  const partlyRead = estimate(withPath({ ...ordered, rowsPerScan: ordered.rowsPerScan * shareRead }));
+  return { loops: withPath(ordered), presortedKeys: ordered.presortedKeys, cost: partlyRead.cost };
+}
+
+function estimate(loops: readonly Loop[]): { readonly cost: number; readonly rows: number } {
   let cost = 0;
   let rows = 1;
-  for (const step of steps) {
-    cost += step.access.setup + rows * step.access.cost;
-    // A low estimate must not make a product of tables look cheap.
-    rows = Math.max(1, rows * fanOut(step));
+  for (const loop of loops) {
+    cost += loop.path.startupCost + rows * loop.path.costPerScan;
+    // An estimate below one row must not make a cross join look cheap.
+    rows = Math.max(1, rows * rowsPerOuterRow(loop));
   }
   return { cost, rows };
 }
 
-function fanOut({ access, on }: Step): number {
-  return on === undefined ? access.rows : Math.max(1, access.rows);
+function rowsPerOuterRow({ path, isLeftJoin }: Loop): number {
+  return isLeftJoin ? Math.max(1, path.rowsPerScan) : path.rowsPerScan;
 }
 
-function conjunctOf(expression: Expression, select: Select): Conjunct {
-  const all = [...sourcesIn(expression)];
-  const sources = all.filter((source) => select.sources.includes(source));
-  return { expression, sources, isLocal: all.length === 1 && sources.length === 1 };
-}
-
-/** A left join is an inner join if a condition rejects the rows of nulls that it adds. Its table can then lead. */
-function withoutNeedlessLeftJoins(select: Select): Pick<Select, 'conditions' | 'leftJoins'> {
-  const conditions = [...select.conditions];
-  const leftJoins = new Map(select.leftJoins);
-  for (const [source, on] of [...leftJoins].reverse()) {
-    if (!conditions.some((condition) => isNullWithout(condition, source))) continue;
-    leftJoins.delete(source);
-    conditions.push(...on.flatMap(conjunctsOf));
-  }
-  return { conditions, leftJoins };
-}
-
-/** True if the expression is null whenever the source has no row. */
-function isNullWithout(expression: Expression, source: Source): boolean {
-  const isNull = (operand: Expression): boolean => isNullWithout(operand, source);
-  switch (expression.kind) {
-    case 'column':
-      return expression.source === source;
-    case 'comparison':
-      return expression.operator !== 'is' && expression.operands.some(isNull);
-    case 'arithmetic':
-    case 'like':
-    case 'not':
-      return expression.operands.some(isNull);
-    case 'in':
-      return isNull(expression.operands[0]!);
-    default:
-      return false;
-  }
-}
-
-/** The parts that are evaluated for a row. The constants of `in` are a set, and a subquery counts its own work. */
-function workOf({ conditions, leftJoins, groupBy = [], outputs, orderBy, having }: Select): number {
-  const partsOf = ({ kind, operands }: Expression): number =>
-    operands.reduce((sum, one) => sum + (kind === 'in' && one.kind === 'constant' ? 0 : partsOf(one)), 1);
-  const results = [...outputs, ...orderBy].map(({ expression }) => expression);
-  const all = [conditions, ...leftJoins.values(), groupBy, results, having ?? []].flat();
-  return all.reduce((sum, one) => sum + partsOf(one), 0);
+/** The first of the choices with the lowest cost. There must be one. */
+function cheapest<A>(choices: readonly A[], costOf: (choice: A) => number): A {
+  return choices.reduce((best, choice) => (costOf(choice) < costOf(best) ? choice : best));
 }

@@ -1,49 +1,63 @@
+// Runs the nested loops of a plan. Each loop asks the loops around it for their next rows when its own are used up.
+//
+// When `advance` returns true, the current rows of the join's sources meet all its conditions. The caller must leave
+// them as they are until it has finished with the join, and must not run the same join twice at the same time.
 import type { Row } from '../../data/schema.js';
-import { compileTest } from './evaluate.js';
-import type { Execution } from './execution.js';
-import type { JoinPlan, Step } from './join-order.js';
-
-/** Moves to the next combination of rows, which it makes the current ones. False after the last. */
-export type Next = () => boolean;
+import { compileFilter } from './evaluate.js';
+import type { Advance, Execution } from './execution.js';
+import type { JoinPlan, Loop } from './join-order.js';
 
 /** Compiles a join. Each call of the result starts it again. */
-export function compileJoin({ preconditions, steps, rowSteps }: JoinPlan, execution: Execution): () => Next {
-  const isPossible = compileTest(preconditions, execution);
-  const starts = steps.map((step) => compileStep(step, rowSteps, execution));
+export function compileJoin({ oneTimeFilters, loops, stepsPerRow }: JoinPlan, execution: Execution): () => Advance {
+  const passesOneTimeFilters = compileFilter(oneTimeFilters, execution);
+  const loopStarters = loops.map((loop) => compileLoop(loop, stepsPerRow, execution));
   return () => {
-    let isFirst = isPossible();
-    const once: Next = () => isFirst && !(isFirst = false);
-    return starts.reduce((earlier, start) => start(earlier), once);
+    let advance = emptyRows(passesOneTimeFilters() ? 1 : 0);
+    for (const startLoop of loopStarters) advance = startLoop(advance);
+    return advance;
   };
 }
 
-function compileStep(step: Step, rowSteps: number, execution: Execution): (earlier: Next) => Next {
-  const { rows, budget } = execution;
-  const { slot, place } = step.source;
-  const lookUp = step.access.open();
-  const matches = compileTest(step.on ?? [], execution);
-  const passes = compileTest(step.filters, execution);
-  return (earlier) => {
+/** What the outermost loop is joined to: rows without columns. One of them is also the input of `select 1`. */
+function emptyRows(count: number): Advance {
+  let remaining = count;
+  return () => {
+    if (remaining === 0) return false;
+    remaining--;
+    return true;
+  };
+}
+
+function compileLoop(loop: Loop, stepsPerRow: number, execution: Execution): (advanceOuter: Advance) => Advance {
+  const { currentRows, budget } = execution;
+  const { slot, place } = loop.source;
+  const scan = loop.path.compile();
+  const matchesOn = compileFilter(loop.on, execution);
+  const passesFilters = compileFilter(loop.filters, execution);
+  return (advanceOuter) => {
+    // The rest of the scan for the current outer rows.
     let candidates: Iterator<Row> | undefined;
-    let needsNulls = false;
+    let hasMatch = false;
     return () => {
       for (;;) {
         if (candidates === undefined) {
-          if (!earlier()) return false;
-          candidates = lookUp()[Symbol.iterator]();
-          needsNulls = step.on !== undefined;
+          if (!advanceOuter()) return false;
+          candidates = scan()[Symbol.iterator]();
+          hasMatch = false;
         }
         const candidate = candidates.next();
         if (candidate.done === true) {
-          candidates = rows[slot] = undefined;
-          if (needsNulls && passes()) return true;
+          candidates = undefined;
+          currentRows[slot] = undefined;
+          const isNullExtended = loop.isLeftJoin && !hasMatch;
+          if (isNullExtended && passesFilters()) return true;
           continue;
         }
-        budget.spend(rowSteps, place);
-        rows[slot] = candidate.value;
-        if (!matches()) continue;
-        needsNulls = false;
-        if (passes()) return true;
+        budget.spend(stepsPerRow, place);
+        currentRows[slot] = candidate.value;
+        if (!matchesOn()) continue;
+        hasMatch = true;
+        if (passesFilters()) return true;
       }
     };
   };

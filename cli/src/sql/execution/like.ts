@@ -1,4 +1,7 @@
+// The parts of a pattern are code points, or one of these negative numbers.
+/** `%` */
 const ANY_TEXT = -1;
+/** `_` */
 const ANY_CHARACTER = -2;
 /** An escape character at the end of a pattern. As in SQLite, it matches nothing. */
 const NOTHING = -3;
@@ -8,7 +11,6 @@ const COMPARISONS_PER_STEP = 64;
 
 /** A pattern of `like`. Matching takes at most the product of the two lengths, unlike that of a regular expression. */
 export class LikePattern {
-  /** Code points and wildcards. */
   readonly #parts: number[] = [];
   readonly #fold: (code: number) => number;
 
@@ -17,56 +19,79 @@ export class LikePattern {
     this.#fold = foldsAllLetters ? foldLetter : foldAscii;
     let isEscaped = false;
     for (const character of pattern) {
-      const isEscape: boolean = !isEscaped && character === escape;
-      const wildcard = isEscaped ? undefined : { '%': ANY_TEXT, _: ANY_CHARACTER }[character];
-      if (!isEscape) this.#parts.push(wildcard ?? this.#fold(character.codePointAt(0)!));
-      isEscaped = isEscape;
+      if (isEscaped) {
+        this.#parts.push(this.#literal(character));
+        isEscaped = false;
+      } else if (character === escape) isEscaped = true;
+      else if (character === '%') this.#parts.push(ANY_TEXT);
+      else if (character === '_') this.#parts.push(ANY_CHARACTER);
+      else this.#parts.push(this.#literal(character));
     }
     if (isEscaped) this.#parts.push(NOTHING);
   }
 
-  /** @param spend receives the steps of work, as they are done */
+  /**
+   * Each `%` first matches no characters. After a mismatch, the latest `%` takes one more, and the parts after it start
+   * again. An earlier `%` never has to take more, because the latest can take those characters instead.
+   *
+   * @param spend receives the steps of work, as they are done
+   */
   matches(text: string, spend: (steps: number) => void): boolean {
     const parts = this.#parts;
     spend((text.length + parts.length) / COMPARISONS_PER_STEP);
-    let at = 0;
-    let part = 0;
-    // After a mismatch, the last `%` takes one more character.
-    let retryAt = 0;
-    let retryPart = -1;
-    while (at < text.length) {
-      const code = text.codePointAt(at)!;
-      if (parts[part] === ANY_TEXT) {
-        retryPart = ++part;
-        retryAt = at;
-        if (part === parts.length) return true;
-      } else if (parts[part] === ANY_CHARACTER || parts[part] === this.#fold(code)) {
-        at += lengthOf(code);
-        part++;
+    let textIndex = 0;
+    let partIndex = 0;
+    // Where the text and the pattern continue after the latest `%`.
+    let canRetry = false;
+    let retryTextIndex = 0;
+    let retryPartIndex = 0;
+    while (textIndex < text.length) {
+      const code = text.codePointAt(textIndex)!;
+      const part = parts[partIndex];
+      if (part === ANY_TEXT) {
+        partIndex++;
+        if (partIndex === parts.length) return true;
+        canRetry = true;
+        retryTextIndex = textIndex;
+        retryPartIndex = partIndex;
+      } else if (part === ANY_CHARACTER || part === this.#fold(code)) {
+        textIndex += lengthOf(code);
+        partIndex++;
       } else {
-        if (retryPart < 0) return false;
-        if (part > retryPart) spend((part - retryPart) / COMPARISONS_PER_STEP);
-        at = retryAt += lengthOf(text.codePointAt(retryAt)!);
-        part = retryPart;
+        if (!canRetry) return false;
+        const repeatedComparisons = partIndex - retryPartIndex;
+        if (repeatedComparisons > 0) spend(repeatedComparisons / COMPARISONS_PER_STEP);
+        retryTextIndex += lengthOf(text.codePointAt(retryTextIndex)!);
+        textIndex = retryTextIndex;
+        partIndex = retryPartIndex;
       }
     }
-    while (parts[part] === ANY_TEXT) part++;
-    return part === parts.length;
+    while (parts[partIndex] === ANY_TEXT) partIndex++;
+    return partIndex === parts.length;
+  }
+
+  #literal(character: string): number {
+    return this.#fold(character.codePointAt(0)!);
   }
 }
 
+/** The number of UTF-16 units of a code point. */
 function lengthOf(code: number): number {
   return code > 0xffff ? 2 : 1;
 }
 
 function foldAscii(code: number): number {
-  return code >= 0x41 && code <= 0x5a ? code + 0x20 : code;
+  const isAToZ = code >= 0x41 && code <= 0x5a;
+  return isAToZ ? code + 0x20 : code;
 }
 
 function foldLetter(code: number): number {
   if (code < 0x80) return foldAscii(code);
   const letter = String.fromCodePoint(code);
-  // The upper case joins letters with two lower cases, such as σ and ς. That of ß is two letters.
+  // Going through upper case unites letters with two lower cases, such as σ and ς.
   const upper = letter.toUpperCase();
-  return (upper.length === letter.length ? upper : letter).toLowerCase().codePointAt(0)!;
+  // That does not work for a letter whose upper case is two letters, such as ß.
+  const isOneLetter = upper.length === letter.length;
+  const lower = isOneLetter ? upper.toLowerCase() : letter.toLowerCase();
+  return lower.codePointAt(0)!;
 }

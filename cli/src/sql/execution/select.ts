@@ -1,97 +1,60 @@
-import type { Ordering, Select, Value } from '../statement.js';
+// The stages of a `select`, in order: join, groups, expressions, `distinct`, sort, `offset` and `limit`.
+import type { Select } from '../statement.js';
+import { HeldRows, placeOfSelect } from './budget.js';
 import { compile } from './evaluate.js';
-import type { Execution, Results } from './execution.js';
+import type { Advance, Execution, RunSelect } from './execution.js';
 import { Groups } from './groups.js';
-import { planJoins } from './join-order.js';
-import { compileJoin, type Next } from './join.js';
-import { compare, keyOf } from './values.js';
+import { planJoin } from './join-order.js';
+import { compileJoin } from './join.js';
+import { sortRows, type Tuple } from './sort.js';
+import { addIfNew, keyOf } from './values.js';
 
-type Values = readonly Value[];
-
-/** Rows beyond the limit that are collected before they are sorted and dropped. */
-const SORT_SLACK = 1024;
 /** The memory of a row without its values, counted in values. */
-const ROW_VALUES = 2;
+const ROW_OVERHEAD = 2;
 
-/** Plans a `select`. Its results are computed as they are read, unless they have to be grouped or sorted. */
-export function compileSelect(select: Select, execution: Execution): Results {
+/** Plans a `select`. Its rows are computed as they are read, unless they have to be grouped or sorted. */
+export function compileSelect(select: Select, execution: Execution): RunSelect {
   const { outputs, orderBy, offset, limit } = select;
-  const plan = planJoins(select, execution);
+  const plan = planJoin(select, execution);
   const startJoin = compileJoin(plan, execution);
-  const groups = select.groupBy && new Groups(select, execution);
-  // A row is the values that it is sorted by, and then those of the result.
+  const groups = select.groupBy === undefined ? undefined : new Groups(select, execution);
+  // Until it is returned, a row has the values of its sort keys before those of its outputs.
   const columns = [...orderBy, ...outputs].map(({ expression }) => compile(expression, execution, groups?.substitute));
-  const { place } = outputs[0]!.expression;
+  const isSorted = orderBy.length > 0;
 
-  function* computed(next: Next): Generator<Values> {
-    while (next()) yield columns.map((evaluate) => evaluate());
+  function* evaluateRows(advance: Advance): Generator<Tuple> {
+    while (advance()) yield columns.map((evaluate) => evaluate());
+  }
+
+  function rowsBeforeLimit(memory: HeldRows): Iterable<Tuple> {
+    const advanceJoin = startJoin();
+    let rows: Iterable<Tuple> = evaluateRows(groups === undefined ? advanceJoin : groups.aggregate(advanceJoin));
+    if (select.isDistinct) rows = distinctRows(rows, memory);
+    if (isSorted) rows = sortRows(rows, select, plan.presortedKeys, memory);
+    return rows;
   }
 
   return function* () {
     if (limit === 0) return;
-    let held = 0;
-    const hold = (rows: number): void => {
-      held += rows;
-      execution.budget.hold(rows * (ROW_VALUES + columns.length), place);
-    };
+    const memory = new HeldRows(execution.budget, ROW_OVERHEAD + columns.length, placeOfSelect(select));
     try {
-      let rows: Iterable<Values> = computed(groups?.of(startJoin()) ?? startJoin());
-      if (select.isDistinct) rows = distinct(rows, hold);
-      if (orderBy.length > 0) rows = sorted(rows, select, plan.sortedTerms, hold);
       let position = 0;
-      for (const row of rows) {
-        if (++position > offset) yield orderBy.length === 0 ? row : row.slice(orderBy.length);
+      for (const row of rowsBeforeLimit(memory)) {
+        position++;
+        if (position > offset) yield isSorted ? row.slice(orderBy.length) : row;
         if (position === offset + limit) return;
       }
     } finally {
-      hold(-held);
+      memory.releaseAll();
     }
   };
 }
 
-function* distinct(rows: Iterable<Values>, hold: (rows: number) => void): Generator<Values> {
+function* distinctRows(rows: Iterable<Tuple>, memory: HeldRows): Generator<Tuple> {
   const seen = new Set<unknown>();
   for (const row of rows) {
-    const { size } = seen;
-    if (seen.add(keyOf(row)).size === size) continue;
-    hold(1);
+    if (!addIfNew(seen, keyOf(row))) continue;
+    memory.holdRow();
     yield row;
   }
-}
-
-/**
- * The first rows in the order of the `select`. With a limit, it holds about twice that many.
- *
- * @param sortedTerms the number of leading terms that the rows are sorted by already, so that it can stop early
- */
-function sorted(rows: Iterable<Values>, select: Select, sortedTerms: number, hold: (rows: number) => void): Values[] {
-  const wanted = select.offset + select.limit;
-  const order = comparatorOf(select.orderBy);
-  const givenOrder = comparatorOf(select.orderBy.slice(0, sortedTerms));
-  const kept: Values[] = [];
-  let worst: Values | undefined;
-  let previous: Values | undefined;
-  for (const row of rows) {
-    if (kept.length >= wanted && givenOrder(previous!, row) !== 0) break;
-    previous = row;
-    if (worst !== undefined && order(row, worst) >= 0) continue;
-    hold(1);
-    if (kept.push(row) < 2 * wanted + SORT_SLACK) continue;
-    hold(-kept.sort(order).splice(wanted).length);
-    worst = kept.at(-1);
-  }
-  return kept.sort(order);
-}
-
-function comparatorOf(terms: readonly Ordering[]): (a: Values, b: Values) => number {
-  return (a, b) => {
-    for (let i = 0; i < terms.length; i++) {
-      const order = compare(a[i]!, b[i]!);
-      if (order === 0) continue;
-      const { isDescending, hasNullsFirst } = terms[i]!;
-      if (a[i] === null || b[i] === null) return (a[i] === null) === hasNullsFirst ? -1 : 1;
-      return isDescending ? -order : order;
-    }
-    return 0;
-  };
 }

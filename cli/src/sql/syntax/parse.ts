@@ -5,6 +5,11 @@ import { formatCount, LIMITS } from '../limits.js';
 import { refusal, unsupported, type Place } from '../refusal.js';
 import { Tokens } from './tokens.js';
 
+/** The parser's messages for a statement that overflows its stack. */
+const STACK_OVERFLOW = /^(stack depth limit|memory exhausted)/;
+/** Characters of the parser's message that are shown. The one for an open quote repeats the rest of the statement. */
+const MESSAGE_LENGTH = 120;
+
 export interface Syntax {
   readonly select: SelectStmt;
   readonly tokens: Tokens;
@@ -12,11 +17,7 @@ export interface Syntax {
 
 /** Parses one `select` with the parser of PostgreSQL. @throws `Failure` */
 export async function parse(given: string): Promise<Syntax> {
-  if (given.length > LIMITS.length)
-    throw new Failure(EXIT.usage, `the statement has more than ${formatCount(LIMITS.length)} characters`);
-  // Editors on Windows begin a file with a byte order mark, which PostgreSQL takes for a letter.
-  const text = given.replace(/^\ufeff/, '').toWellFormed();
-  if (text.includes('\0')) throw unsupported({ text, index: text.indexOf('\0') }, 'the character U+0000');
+  const text = textForParser(given);
   await loadModule();
   const [first, second] = statementsIn(text);
   if (first?.stmt === undefined) throw new Failure(EXIT.usage, 'the statement is empty: write "select * from TABLE"');
@@ -30,6 +31,16 @@ export async function parse(given: string): Promise<Syntax> {
   return { select: first.stmt.SelectStmt, tokens };
 }
 
+function textForParser(given: string): string {
+  if (given.length > LIMITS.length)
+    throw new Failure(EXIT.usage, `the statement has more than ${formatCount(LIMITS.length)} characters`);
+  // Editors on Windows begin a file with a byte order mark, which PostgreSQL takes for a letter.
+  const text = given.replace(/^\ufeff/, '').toWellFormed();
+  // The parser reads a C string, so it would ignore what follows this character.
+  if (text.includes('\0')) throw unsupported({ text, index: text.indexOf('\0') }, 'the character U+0000');
+  return text;
+}
+
 function statementsIn(text: string): readonly RawStmt[] {
   try {
     return text === '' ? [] : (parseSync(text).stmts ?? []);
@@ -38,7 +49,7 @@ function statementsIn(text: string): readonly RawStmt[] {
     // Unlike the locations in the tree, this position counts characters.
     const before = Array.from(text).slice(0, error.sqlDetails!.cursorPosition).join('');
     const place = { text, index: before.length };
-    if (/^(stack depth limit|memory exhausted)/.test(error.message)) throw tooDeep(place);
+    if (STACK_OVERFLOW.test(error.message)) throw tooDeep(place);
     throw refusal(place, shortened(error.message) + adviceAt(place));
   }
 }
@@ -47,9 +58,8 @@ export function tooDeep(place: Place): Failure {
   return refusal(place, `the statement is nested more than ${LIMITS.depth} levels deep`);
 }
 
-/** The message for an open quote repeats the rest of the statement. */
 function shortened(message: string): string {
-  return message.length > 120 ? `${message.slice(0, 120).toWellFormed()}…` : message;
+  return message.length > MESSAGE_LENGTH ? `${message.slice(0, MESSAGE_LENGTH).toWellFormed()}…` : message;
 }
 
 /** Advice for the notations of other databases, and for names that are keywords. */

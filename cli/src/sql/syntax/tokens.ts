@@ -2,11 +2,17 @@ import { scanSync, type ScanToken } from 'libpg-query';
 
 import type { Place } from '../refusal.js';
 
-/** The tokens that end the columns of a `select`. */
-const AFTER_COLUMNS = new Set('; from into where group having window order limit offset fetch for'.split(' '));
+const COMMENTS = new Set(['SQL_COMMENT', 'C_COMMENT']);
 
-/** PostgreSQL cuts names to NAMEDATALEN - 1 bytes, at the end of a character. */
-const NAME_BYTES = 63;
+/** The tokens that end a select list. */
+const AFTER_SELECT_LIST = new Set('; from into where group having window order limit offset fetch for'.split(' '));
+
+/** After these tokens, a keyword starts no clause: it is a name, or the end of `is distinct from`. */
+const BEFORE_NO_CLAUSE = new Set(['as', '.', 'distinct']);
+
+/** PostgreSQL truncates names to NAMEDATALEN - 1 bytes, at the end of a character. */
+const MAX_NAME_BYTES = 63;
+const MAX_CHARACTER_BYTES = 4;
 
 /**
  * The tokens of a statement. They have what PostgreSQL's syntax tree lacks: names as they were typed, the ends of
@@ -20,14 +26,14 @@ export class Tokens {
   constructor(text: string) {
     this.#text = text;
     this.#bytes = Buffer.from(text);
-    this.#tokens = scanSync(text).tokens.filter(({ tokenName }) => !tokenName.endsWith('_COMMENT'));
+    this.#tokens = scanSync(text).tokens.filter(({ tokenName }) => !COMMENTS.has(tokenName));
   }
 
   place(location = 0): Place {
     const bytes = this.#bytes;
     return {
       text: this.#text,
-      // Only errors read it.
+      // Computed on demand: it takes linear time, and only errors read it.
       get index() {
         return bytes.toString('utf8', 0, Math.max(0, location)).length;
       },
@@ -39,10 +45,10 @@ export class Tokens {
     return this.#tokens[this.#indexAt(location)];
   }
 
-  /** The location of the first of some keywords at or after a location; that location if there is none. */
-  find(location: number, ...keywords: readonly string[]): number {
+  /** The location of the first such keyword at or after a location; that location if there is none. */
+  findKeyword(location: number, keyword: string): number {
     const tokens = this.#tokens.slice(this.#indexAt(location));
-    return tokens.find(({ text }) => keywords.includes(text.toLowerCase()))?.start ?? location;
+    return tokens.find(({ text }) => text.toLowerCase() === keyword)?.start ?? location;
   }
 
   /** Names that follow each other from a location on, as they were typed. The tree has them in lower case. */
@@ -50,31 +56,31 @@ export class Tokens {
     let next = this.#indexAt(location);
     return names.map((name) => {
       while (next < this.#tokens.length && !isSpellingOf(this.#tokens[next]!, name)) next++;
-      const token = this.#tokens[next++];
+      const token = this.#tokens[next];
+      next++;
       return token === undefined ? name : nameIn(token);
     });
   }
 
-  /** The text of the column of a `select` that begins at a location, and the name that its last token spells. */
-  column(location: number): { readonly text: string; readonly lastName: string } {
-    const first = this.#indexAt(location);
-    let end = first;
-    for (let depth = 0; end < this.#tokens.length; end++) {
-      const { text } = this.#tokens[end]!;
-      if (depth === 0 && end > first && this.#endsColumn(end)) break;
-      depth += text === '(' ? 1 : text === ')' ? -1 : 0;
-    }
-    const last = this.#tokens[end - 1]!;
+  /** The entry of a select list that begins at a location: its text, and the name that its last token spells. */
+  selectListEntry(location: number): { readonly text: string; readonly lastName: string } {
+    const last = this.#lastOfEntry(this.#indexAt(location));
     return { text: this.#bytes.toString('utf8', location, last.end), lastName: nameIn(last) };
   }
 
-  #endsColumn(index: number): boolean {
-    const [before, word] = [index - 1, index].map((i) => this.#tokens[i]!.text.toLowerCase());
-    // After these, a keyword is a name, or a part of `is distinct from`.
-    const isName = before === 'as' || before === '.' || before === 'distinct';
-    return word === ',' || word === ')' || (AFTER_COLUMNS.has(word!) && !isName);
+  #lastOfEntry(first: number): ScanToken {
+    let openParentheses = 0;
+    for (let index = first; ; index++) {
+      const token = this.#tokens[index]!;
+      if (token.text === '(') openParentheses++;
+      if (token.text === ')') openParentheses--;
+      const next = this.#tokens[index + 1];
+      if (next === undefined) return token;
+      if (openParentheses === 0 && endsEntry(token, next)) return token;
+    }
   }
 
+  /** The index of the first token at or after a location. */
   #indexAt(location: number): number {
     let low = 0;
     let high = this.#tokens.length;
@@ -87,6 +93,12 @@ export class Tokens {
   }
 }
 
+/** True if an entry of a select list ends between two tokens that are outside its parentheses. */
+function endsEntry(token: ScanToken, next: ScanToken): boolean {
+  if (next.text === ',' || next.text === ')') return true;
+  return AFTER_SELECT_LIST.has(next.text.toLowerCase()) && !BEFORE_NO_CLAUSE.has(token.text.toLowerCase());
+}
+
 function nameIn({ text }: ScanToken): string {
   return text.startsWith('"') ? text.slice(1, -1).replaceAll('""', '"') : text;
 }
@@ -94,5 +106,7 @@ function nameIn({ text }: ScanToken): string {
 function isSpellingOf(token: ScanToken, name: string): boolean {
   const typed = nameIn(token).toLowerCase();
   const parsed = name.toLowerCase();
-  return typed === parsed || (Buffer.byteLength(name) > NAME_BYTES - 4 && typed.startsWith(parsed));
+  if (typed === parsed) return true;
+  const mayBeTruncated = Buffer.byteLength(name) > MAX_NAME_BYTES - MAX_CHARACTER_BYTES;
+  return mayBeTruncated && typed.startsWith(parsed);
 }

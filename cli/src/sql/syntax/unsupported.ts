@@ -3,9 +3,10 @@ import type { Node, SelectStmt } from 'libpg-query';
 import type { Failure } from '../../failure.js';
 import { unsupported } from '../refusal.js';
 import type { Tokens } from './tokens.js';
+import { kindOf, locationOf, startOf } from './tree.js';
 
 /** The nodes of PostgreSQL's tree whose first token does not name them. */
-const NAMES: Readonly<Record<string, string>> = {
+const NODE_NAMES: Readonly<Record<string, string>> = {
   A_Indirection: 'a subscript, or a field after parentheses,',
   GroupingSet: 'ROLLUP, CUBE or GROUPING SETS',
   ParamRef: 'a parameter',
@@ -16,45 +17,32 @@ const NAMES: Readonly<Record<string, string>> = {
   TypeCast: 'CAST',
 };
 
-/** The refusal of a node of the tree, by its name. */
+const SET_OPERATIONS = { SETOP_UNION: 'UNION', SETOP_INTERSECT: 'INTERSECT', SETOP_EXCEPT: 'EXCEPT' } as const;
+
+/** The refusal of a node of the tree, by its name. @param fallback the location to show if the node has none */
 export function unsupportedNode(tokens: Tokens, node: Node, fallback: number): Failure {
-  const [[kind, content]] = Object.entries(node) as [[string, { readonly location?: number }]];
-  const { location = -1 } = content;
-  const at = location >= 0 ? location : (startOf(node) ?? fallback);
-  return unsupported(tokens.place(at), NAMES[kind] ?? tokens.at(at)?.text.toUpperCase() ?? kind);
+  const kind = kindOf(node);
+  const location = locationOf(node) ?? startOf(node) ?? fallback;
+  const name = NODE_NAMES[kind] ?? tokens.at(location)?.text.toUpperCase() ?? kind;
+  return unsupported(tokens.place(location), name);
 }
 
-/** Refuses the clauses of a `select` that are not supported. */
+/** Refuses the clauses of a `select` that are not supported. @param start where to start looking for their keywords */
 export function checkClauses(tokens: Tokens, select: SelectStmt, start: number): void {
-  const refuse = (name: string, keyword = name.toLowerCase(), from = start): never => {
-    throw unsupported(tokens.place(tokens.find(from, keyword)), name);
+  const refuse = (name: string, keyword: string, from = start): never => {
+    throw unsupported(tokens.place(tokens.findKeyword(from, keyword)), name);
   };
   if (select.withClause !== undefined) refuse('WITH', 'with', select.withClause.location ?? 0);
-  if (select.op !== 'SETOP_NONE') refuse(select.op!.replace('SETOP_', ''));
-  if (select.valuesLists !== undefined) refuse('VALUES');
+  if (select.op !== 'SETOP_NONE') {
+    const name = SET_OPERATIONS[select.op!];
+    refuse(name, name.toLowerCase());
+  }
+  if (select.valuesLists !== undefined) refuse('VALUES', 'values');
   if (select.intoClause !== undefined) refuse('SELECT INTO', 'into');
-  if (select.windowClause !== undefined) refuse('WINDOW');
+  if (select.windowClause !== undefined) refuse('WINDOW', 'window');
   if (select.lockingClause !== undefined) refuse('FOR UPDATE or FOR SHARE', 'for');
   if (select.limitOption === 'LIMIT_OPTION_WITH_TIES') refuse('WITH TIES', 'ties');
   // A plain `distinct` is a list of one empty node.
   if (select.distinctClause?.some((node) => Object.keys(node).length > 0)) refuse('DISTINCT ON', 'distinct');
   if (select.targetList === undefined) refuse('SELECT without columns', 'select');
-}
-
-/** The first location within a part of the tree. */
-export function startOf(tree: object): number | undefined {
-  let start = Infinity;
-  // The tree may be too deep for recursion.
-  const pending = [tree];
-  for (let part; (part = pending.pop()) !== undefined;)
-    for (const [name, value] of Object.entries(part) as [string, unknown][]) {
-      if (typeof value === 'object' && value !== null) pending.push(value);
-      else if (name === 'location' && (value as number) >= 0) start = Math.min(start, value as number);
-    }
-  return start === Infinity ? undefined : start;
-}
-
-/** The texts in a list of names. A star is undefined. */
-export function namesIn(nodes: readonly Node[] = []): readonly (string | undefined)[] {
-  return nodes.map((node) => ('String' in node ? node.String.sval : undefined));
 }
