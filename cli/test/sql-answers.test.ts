@@ -1,6 +1,8 @@
+import * as t from 'io-ts';
+import { table } from 'memoir';
 import { describe, expect, it } from 'vitest';
 
-import { shop } from './support/shop-store.js';
+import { shop, sqlOn } from './support/shop-store.js';
 
 // test/differential/sql compares random statements with SQLite. These are the cases that it cannot have.
 const { rows, names } = shop();
@@ -58,6 +60,10 @@ describe('SQL', () => {
     expect(await names('select 1 a, 2 a, 3 "a:1"')).toEqual(['a', 'a:2', 'a:1']);
   });
 
+  it.each(['distinct', 'as'])('names the last column by the alias %s', async (alias) => {
+    expect(await names(`select count(distinct boss) as ${alias} from customers`)).toEqual([alias]);
+  });
+
   it('tells names apart by their case, and takes any name in quotes', async () => {
     const text = `select a, A, user, "x.y" + 1, constructor from user where "order" = x'00ff'`;
     expect(await rows(text)).toEqual([[1, 2, 'u', 2n ** 70n + 1n, null]]);
@@ -77,6 +83,12 @@ describe('SQL', () => {
     expect(await ids("placed like '2026-04%'")).toEqual([12]);
     expect(await ids("id in ('10', 11.0, 11.5) and paid = 'false'")).toEqual([11]);
     expect(await ids("extra = 5 or extra = 'five'")).toEqual([10, 11]);
+  });
+
+  it('runs a subquery again for an outer value that is equal, but of another type', async () => {
+    const tables = { items: table(t.strict({ id: t.Int, value: t.unknown }), { primaryKey: 'id' }) };
+    const mixed = sqlOn(tables, { items: [true, 1].map((value, id) => ({ id, value })) });
+    expect(await mixed.rows("select id from items i where exists (select 1 where i.value like '1')")).toEqual([[1]]);
   });
 
   it('divides integers as integers, and the rest as reals', async () => {

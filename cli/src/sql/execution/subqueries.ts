@@ -1,10 +1,11 @@
 // `exists` and `in (select …)`. The result of a subquery depends only on the values of its outer references, so it is
 // cached by them, as by PostgreSQL's Memoize node. A subquery without outer references is run once.
+import { idOfAll } from 'memoir/internal';
+
 import type { Select, Value } from '../statement.js';
 import { placeOfSelect } from './budget.js';
 import { compileColumn, type Evaluate, type Execution } from './execution.js';
 import { InSet, type Predicate } from './logic.js';
-import { keyOf } from './values.js';
 
 /** Steps that the start of a subquery counts for. */
 const SUBQUERY_STEPS = 4;
@@ -52,7 +53,8 @@ function memoize<A extends boolean | object>(select: Select, execution: Executio
   const cache = new Map<unknown, A>();
   let cachedValues = 0;
   return () => {
-    const key = outerColumns.length === 0 ? null : keyOf(outerColumns.map((evaluate) => evaluate()));
+    // The key keeps true and 1 apart: they are equal in SQL, but `like` sees different texts.
+    const key = outerColumns.length === 0 ? null : idOfAll(outerColumns.map((evaluate) => evaluate()));
     const cached = cache.get(key);
     if (cached !== undefined) return cached;
     if (cachedValues > MAX_CACHED_VALUES) {

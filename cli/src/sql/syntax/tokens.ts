@@ -7,8 +7,8 @@ const COMMENTS = new Set(['SQL_COMMENT', 'C_COMMENT']);
 /** The tokens that end a select list. */
 const AFTER_SELECT_LIST = new Set('; from into where group having window order limit offset fetch for'.split(' '));
 
-/** After these tokens, a keyword starts no clause: it is a name, or the end of `is distinct from`. */
-const BEFORE_NO_CLAUSE = new Set(['as', '.', 'distinct']);
+/** After these tokens comes a name, even if it is spelled like a keyword. */
+const BEFORE_NAME = new Set(['as', '.']);
 
 /** PostgreSQL truncates names to NAMEDATALEN - 1 bytes, at the end of a character. */
 const MAX_NAME_BYTES = 63;
@@ -70,13 +70,16 @@ export class Tokens {
 
   #lastOfEntry(first: number): ScanToken {
     let openParentheses = 0;
+    // The token in lower case; empty if it is in the place of a name.
+    let word = '';
     for (let index = first; ; index++) {
       const token = this.#tokens[index]!;
-      if (token.text === '(') openParentheses++;
-      if (token.text === ')') openParentheses--;
+      word = BEFORE_NAME.has(word) ? '' : token.text.toLowerCase();
+      if (word === '(') openParentheses++;
+      if (word === ')') openParentheses--;
       const next = this.#tokens[index + 1];
       if (next === undefined) return token;
-      if (openParentheses === 0 && endsEntry(token, next)) return token;
+      if (openParentheses === 0 && endsEntry(word, next.text.toLowerCase())) return token;
     }
   }
 
@@ -94,9 +97,10 @@ export class Tokens {
 }
 
 /** True if an entry of a select list ends between two tokens that are outside its parentheses. */
-function endsEntry(token: ScanToken, next: ScanToken): boolean {
-  if (next.text === ',' || next.text === ')') return true;
-  return AFTER_SELECT_LIST.has(next.text.toLowerCase()) && !BEFORE_NO_CLAUSE.has(token.text.toLowerCase());
+function endsEntry(word: string, nextWord: string): boolean {
+  if (nextWord === ',' || nextWord === ')') return true;
+  const isDistinctFrom = word === 'distinct' && nextWord === 'from';
+  return AFTER_SELECT_LIST.has(nextWord) && !BEFORE_NAME.has(word) && !isDistinctFrom;
 }
 
 function nameIn({ text }: ScanToken): string {
