@@ -237,6 +237,12 @@ export default defineConfig({
         setupFiles: ['test/support/setup/check-stores.ts'],
         testTimeout: 60_000,
       }),
+      project('site', {
+        include: ['test/site/*.test.ts'],
+        globalSetup: ['test/site/build.ts'],
+        testTimeout: 240_000,
+        hookTimeout: 120_000,
+      }),
       project('structures', {
         include: ['test/structures/**/*.test.ts'],
         setupFiles: ['test/support/setup/check-stores.ts'],

@@ -24,7 +24,9 @@ describe('the repository', () => {
   const isTypeScript = (path: string) => path.endsWith('.ts');
   const all = filesIn('.');
   const src = filesIn('src', isTypeScript).map(parse);
-  const tests = ['cli', 'test', 'bench', 'examples'].flatMap((folder) => filesIn(folder, isTypeScript)).map(parse);
+  const tests = ['cli', 'test', 'bench', 'examples', 'site']
+    .flatMap((folder) => filesIn(folder, isTypeScript))
+    .map(parse);
   const entries = entryFiles();
   const isEntry = (path: string) => entries.includes(path);
   const expectNone = (problems: readonly string[], instead: string) => expect(problems, instead).toEqual([]);
