@@ -1,13 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { Application, type TypeDocOptions } from 'typedoc';
+import { Application, Converter, type TypeDocOptions } from 'typedoc';
 import { load, type PluginOptions } from 'typedoc-plugin-markdown';
 
 import { entryPoints } from './entries.js';
 import { filesIn, pagesFolder, read } from './paths.js';
 import { ReferenceTheme } from './reference-theme.js';
-import { formatSignatures } from './signatures.js';
+import { formatSignatures, keepConstraints } from './signatures.js';
 
 const folder = join(pagesFolder, 'reference');
 
@@ -44,6 +44,7 @@ const options: TypeDocOptions & PluginOptions = {
 export async function writeReference(): Promise<string[]> {
   const typedoc = await Application.bootstrapWithPlugins(options, []);
   typedoc.renderer.defineTheme('reference', ReferenceTheme);
+  typedoc.converter.on(Converter.EVENT_CREATE_SIGNATURE, keepConstraints);
   const project = typedoc.converter.convert(entryPoints());
   typedoc.validate(project);
   await typedoc.generateOutputs(project);

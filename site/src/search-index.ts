@@ -26,7 +26,7 @@ export function searchedSections(): Map<string, Section[]> {
   return new Map([...manual, ...referenceSections(pages.filter((page) => page.startsWith('reference/')))]);
 }
 
-/** A member that many types inherit is indexed once: on `Store` if it has it, else on the page with the shortest path. */
+/** A member that many types inherit is indexed once: on `Store`, or else on the page with the shortest path. */
 function referenceSections(pages: readonly string[]): [string, Section[]][] {
   const rank = (page: string) => (page.endsWith('/Store.md') ? 0 : page.length);
   const seen = new Set<string>();

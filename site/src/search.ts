@@ -19,17 +19,19 @@ export function searchOptions(): DefaultTheme.LocalSearchOptions {
         boostDocument: weightOf,
         prefix: (term, at, terms) => term.length > 2 && at === terms.length - 1,
         fuzzy: (term) => (term.length > 5 ? 1 : false),
-        weights: { prefix: 0.3, fuzzy: 0.1 },
+        weights: { prefix: 0.15, fuzzy: 0.1 },
       },
     },
   };
 }
 
-/** One form for "delete", "deletes" and "deleting"; none for the words that every question has. */
+/** One form for "delete" and "deleting", and none for the words that every question has. Names stay whole. */
 const stemOf = (term: string): string | undefined => {
+  if (/[a-z][A-Z][a-z]/.test(term)) return term.toLowerCase();
   const synonyms = new Map([
     ['gdpr', 'erasure'],
     ['pagination', 'page'],
+    ['postgres', 'postgresql'],
     ['ttl', 'expire'],
   ]);
   const word = synonyms.get(term.toLowerCase()) ?? term.toLowerCase();
@@ -43,7 +45,7 @@ const weightOf = (id: string, term: string, stored?: Record<string, unknown>): n
   const name = title.replace(/\W+$/, '');
   const isTitle = name.toLowerCase().replace(/(?:ing|ed|es|e|s)$/, '') === term || name.toLowerCase() === term;
   const isOnStore = id.includes('/Store.html');
-  if (isTitle && /[a-z][A-Z]/.test(name)) return isOnStore ? 2 : id.includes('/memoir/core/') ? 1 : 1.5;
+  if (isTitle && /[a-z][A-Z]/.test(name)) return isOnStore ? 3 : id.includes('/memoir/core/') ? 1 : 1.5;
   if (isTitle && isOnStore) return 0.8;
   if (/^\/(?:CHANGELOG|bench\/|test\/|docs\/adr\/|reference\/)/.test(id)) return 0.3;
   if (id.includes('#row-')) return 0.5;

@@ -1,9 +1,21 @@
 import { format } from 'oxfmt';
+import { type Context, type SignatureReflection, UnknownType } from 'typedoc';
+import ts from 'typescript';
 
 const SIGNATURE = /^```signature\n([^]*?)\n```/gm;
 
 /** Marks a code block as a signature, as opposed to an example. */
 export const asSignature = (block: string): string => block.replace('```ts', '```signature');
+
+/** Gives type parameters their constraints as written: TypeDoc spells out an alias such as `Tables`. */
+export function keepConstraints(_: Context, signature: SignatureReflection, declaration?: ts.Node): void {
+  if (declaration === undefined || !ts.isFunctionLike(declaration)) return;
+  for (const [at, parameter] of (signature.typeParameters ?? []).entries()) {
+    const written = declaration.typeParameters?.[at];
+    if (written?.constraint) parameter.type = new UnknownType(written.constraint.getText());
+    if (written?.default) parameter.default = new UnknownType(written.default.getText());
+  }
+}
 
 /** Lays out the signatures in a page as in the source: TypeDoc breaks lines without regard to their length. */
 export async function formatSignatures(page: string): Promise<string> {

@@ -7,6 +7,8 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { openPages } from '../support/network/chromium-pages.js';
 import { root } from '../support/repository/repository.js';
 
+const RESULTS = `[...document.querySelectorAll('a.result')].map((link) => link.getAttribute('href'))`;
+
 let server: PreviewServer;
 let origin: string;
 
@@ -38,15 +40,12 @@ async function open(): Promise<Page> {
   return page;
 }
 
-const attributes = async (page: Page, selector: string, name: string) =>
-  Promise.all((await page.locator(selector).all()).map((one) => one.getAttribute(name)));
-
 it('finds topics in the manual, and names in the reference', async () => {
   const page = await open();
   await page.getByRole('button', { name: 'Search' }).click();
   const expectFound = async (query: string, among: number, link: RegExp) => {
     await page.locator('#localsearch-input').fill(query);
-    const first = async () => (await attributes(page, 'a.result', 'href')).slice(0, among);
+    const first = async () => (await page.evaluate<string[]>(RESULTS)).slice(0, among);
     await expect.poll(first, { message: query }).toContainEqual(expect.stringMatching(link));
   };
   await expectFound('delete personal data', 3, /^\/docs\/erasure\.html/);
