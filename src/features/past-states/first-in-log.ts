@@ -1,14 +1,14 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { lineageChangedError } from '../../log/position.js';
+import { slicedPacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
-import { SLICE_MS, TimeSlice } from '../../platform/time-slices.js';
-import type { PinnedState } from '../../projections/views/view.js';
+import { runSteps, settled } from '../../platform/steps.js';
 import { applyBatch } from '../../projections/tables/apply-batch.js';
 import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';
 import type { StoreWriter } from '../../store/store-writer.js';
-import { ConditionSearch, firstWhere, type AnyFirstState, type Condition } from './first-where.js';
+import { firstWhere, search, type AnyFirstState, type Condition, type SearchedPast } from './first-where.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { SlicedRead } from './sliced-read.js';
 
@@ -23,7 +23,6 @@ export async function firstInLog(
 ): Promise<AnyFirstState | undefined> {
   const from = (start?: number) =>
     new SlicedRead(parts, undefined).run((pacer) => firstWhere(parts, condition, start, pacer));
-  const search = new ConditionSearch(parts, condition);
   const { log, retention } = parts;
   const { epoch, lineage } = log;
   const last = retention.oldestState;
@@ -32,7 +31,7 @@ export async function firstInLog(
   // The search continues with the batches in memory, so they must stay until then.
   const release = retention.pinBatches('firstWhere()', () => last + 1);
   try {
-    const found = await searchBatches(parts, search, older);
+    const found = await runSteps(search(parts, condition, replayed(parts.engine, older, last)));
     if (log.epoch === epoch) return found ?? (await from(last));
   } catch (error) {
     // A restore removes the entries that are being read.
@@ -43,26 +42,23 @@ export async function firstInLog(
   throw lineageChangedError(log, lineage);
 }
 
-/** Searches the states from the empty one on, by applying batches to tables beside those of the store. */
-async function searchBatches(
-  { engine }: PastStateParts,
-  search: ConditionSearch,
-  batches: AsyncIterable<AnyBatch>,
-): Promise<AnyFirstState | undefined> {
+/** The states from the empty one to `last`, made by applying batches to tables beside those of the store. */
+function replayed(engine: Engine, batches: AsyncIterable<AnyBatch>, last: number): SearchedPast {
   const replay = new Engine(definitionsOf(engine), engine.filterRows);
   // An index may have become unique after these batches.
   trackDuplicates(replay);
-  const stateAt = (offset: number): PinnedState => {
-    return { version: replay.version, offset, tables: replay.tables, release: () => {} };
+  const iterator = batches[Symbol.asyncIterator]();
+  const pacer = slicedPacer(platform);
+  return {
+    from: 0,
+    to: last,
+    *batchAt() {
+      if (pacer.isDue()) yield pacer.pause();
+      const batch = (yield* settled(iterator.next())).value as AnyBatch;
+      applyBatch(replay, batch);
+      replay.trim(replay.version, Infinity);
+      return batch;
+    },
+    stateAt: (offset) => settled({ version: replay.version, offset, tables: replay.tables, release: () => {} }),
   };
-  if (search.holdsIn(stateAt(0))) return { offset: 0, batch: undefined };
-  const slice = new TimeSlice(SLICE_MS, platform);
-  for await (const batch of batches) {
-    const { offset } = batch;
-    applyBatch(replay, batch);
-    replay.trim(replay.version, Infinity);
-    if (search.dependsOn(batch) && search.holdsIn(stateAt(offset))) return { offset, batch };
-    if (slice.isOver()) await slice.pause();
-  }
-  return undefined;
 }

@@ -19,53 +19,55 @@ export interface AnyFirstState {
   readonly batch: AnyBatch | undefined;
 }
 
-/** Evaluates a condition on one state after the other, but only where something has changed that it read. */
-export class ConditionSearch {
-  readonly #parts: Pick<PastStateParts, 'liveQueries' | 'views'>;
-  readonly #condition: Condition;
-  #reads: ConflictCheck | undefined;
-
-  constructor(parts: Pick<PastStateParts, 'liveQueries' | 'views'>, condition: Condition) {
-    if (typeof condition !== 'function')
-      throw new MemoirError('OptionInvalid', `a condition must be a function of a view, got ${show(condition)}`);
-    this.#parts = parts;
-    this.#condition = condition;
-  }
-
-  /** True if the result may differ after a batch. */
-  dependsOn(batch: AnyBatch): boolean {
-    return this.#reads?.firstConflict(batch) !== undefined;
-  }
-
-  holdsIn(state: PinnedState): boolean {
-    const { liveQueries, views } = this.#parts;
-    let result: unknown;
-    const evaluate = (view: never): unknown => (result = this.#condition(view));
-    const reads = liveQueries.readsOf(evaluate, (readSet) => views.trackedOn(state, readSet));
-    this.#reads = new ConflictCheck(reads);
-    return Boolean(result);
-  }
+/** The states to search, both bounds included. Every batch is read in order, and a state only right after its batch. */
+export interface SearchedPast {
+  readonly from: number;
+  readonly to: number;
+  batchAt(offset: number): Steps<AnyBatch>;
+  stateAt(offset: number): Steps<PinnedState>;
 }
 
-/** Finds the first state, from an offset on, for which a condition holds. */
+/** Finds the first retained state, from an offset on, for which a condition holds. */
 export function* firstWhere(
   parts: PastStateParts,
   condition: Condition,
   start: number | Position | undefined,
   pacer: Pacer,
 ): Steps<AnyFirstState | undefined> {
-  const search = new ConditionSearch(parts, condition);
   const { retained } = parts;
-  const { head } = retained;
   const from = start === undefined ? defaultStart(retained, pacer) - 1 : offsetOf(retained, start);
   retained.checkState(from, pacer);
-  const cursor = new StateCursor(parts, true, 'firstWhere()', pacer);
-  if (search.holdsIn(yield* cursor.moveTo(from))) return { offset: from, batch: undefined };
   const batches = retained.reader(pacer);
-  for (let offset = from + 1; offset <= head; offset++) {
-    const batch = yield* batches.at(offset);
-    if (search.dependsOn(batch) && search.holdsIn(yield* cursor.moveTo(offset)))
-      return { offset, batch: handOutBatch(batch, parts.settings.development) };
+  const states = new StateCursor(parts, true, 'firstWhere()', pacer);
+  return yield* search(parts, condition, {
+    from,
+    to: retained.head,
+    batchAt: (offset) => batches.at(offset),
+    stateAt: (offset) => states.moveTo(offset),
+  });
+}
+
+/** Evaluates a condition on the first state, and again after each batch that changes something it has read. */
+export function* search(
+  { liveQueries, views, settings }: PastStateParts,
+  condition: Condition,
+  past: SearchedPast,
+): Steps<AnyFirstState | undefined> {
+  if (typeof condition !== 'function')
+    throw new MemoirError('OptionInvalid', `a condition must be a function of a view, got ${show(condition)}`);
+  const evaluate = (state: PinnedState) => {
+    let result: unknown;
+    const query = (view: never): unknown => (result = condition(view));
+    const reads = liveQueries.readsOf(query, (readSet) => views.trackedOn(state, readSet));
+    return { holds: Boolean(result), reads: new ConflictCheck(reads) };
+  };
+  let last = evaluate(yield* past.stateAt(past.from));
+  if (last.holds) return { offset: past.from, batch: undefined };
+  for (let offset = past.from + 1; offset <= past.to; offset++) {
+    const batch = yield* past.batchAt(offset);
+    if (last.reads.firstConflict(batch) === undefined) continue;
+    last = evaluate(yield* past.stateAt(offset));
+    if (last.holds) return { offset, batch: handOutBatch(batch, settings.development) };
   }
   return undefined;
 }
