@@ -1,6 +1,6 @@
 import { MemoirError } from '../entries/index.js';
 import type { Batch, Events, ReadableStore, Store, Tables, VerifiedSnapshot } from '../entries/index.js';
-import { clock } from './clock.js';
+import { platform, startTimer } from '../entries/internal.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
 import { INSPECT, readOnlyStore } from './read-only-store.js';
@@ -60,12 +60,12 @@ export class ReplicatedFsm {
     return #applier in this ? new Fsm(this.appliedIndex, this.store) : this;
   }
 
-  encode(name: string, input: unknown, { at = clock.now() }: { readonly at?: number } = {}): Uint8Array {
+  encode(name: string, input: unknown, { at = platform.clock() }: { readonly at?: number } = {}): Uint8Array {
     return this.#applier.encode(name, input, at);
   }
 
   [ENCODE_CALL](name: string, input: unknown, call: Call): Uint8Array {
-    return this.#applier.encode(name, input, clock.now(), call);
+    return this.#applier.encode(name, input, platform.clock(), call);
   }
 
   *setupEntries(options: { readonly at?: number } = {}): Generator<Uint8Array, void, undefined> {
@@ -182,7 +182,7 @@ export class ReplicatedFsm {
     if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0))
       throw new MemoirError('OptionInvalid', `timeoutMs must be 0 or more, got ${timeoutMs}`);
     const timeout = new AbortController();
-    const cancel = clock.after(timeoutMs, () => timeout.abort());
+    const cancel = startTimer(timeoutMs, () => timeout.abort());
     try {
       // An index that was applied before a restore to an earlier one names a state that is gone, not one to wait for.
       if (since > Math.max(this.appliedIndex, this.#replaced)) await this.#waitUntil(timeout.signal, since, signal);

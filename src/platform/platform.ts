@@ -34,6 +34,18 @@ export interface Reclaimer {
   watch(target: object, release: () => void): void;
 }
 
+/**
+ * The clocks, timers and ids of the runtime.
+ *
+ * @example
+ * ```ts
+ * import { platform } from 'memoir/internal';
+ *
+ * const start = platform.elapsed();
+ * await platform.pause();
+ * console.log(platform.elapsed() >= start); // true
+ * ```
+ */
 export const platform: Platform = {
   clock: () => Date.now(),
   steadyClock: () => timeOrigin() + performance.now(),
@@ -120,6 +132,27 @@ async function wait(ms: number, signal?: Abort): Promise<void> {
     const timer = setTimeout(end, ms);
     const stopListening = onAbort(signal, end);
   });
+}
+
+/**
+ * Calls `act` after a delay of any length; never if that is `Infinity`. Returns a function that cancels the call.
+ *
+ * @example
+ * ```ts
+ * import { startTimer } from 'memoir/internal';
+ *
+ * const cancel = startTimer(1000, () => console.log('too late'));
+ * cancel();
+ * ```
+ */
+export function startTimer(ms: number, act: () => void): () => void {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const start = (left: number): void => {
+    const next = Math.min(left, TIMER_MS_MAX);
+    timer = setTimeout(() => (left > next ? start(left - next) : act()), next);
+  };
+  if (ms !== Infinity) start(ms);
+  return () => clearTimeout(timer);
 }
 
 async function idle(): Promise<void> {

@@ -1,8 +1,6 @@
-/** What a server takes from its runtime besides the time of day. */
+/** What a server takes from its runtime besides the clocks and timers of `platform`. */
 export const host = {
-  /** Milliseconds by a clock that never jumps. */
-  elapsed: (): number => performance.now(),
-  /** Resolves after the event loop has had a turn for input and output. */
+  /** Lets the event loop handle input and output. Unlike `platform.pause`, needs no `MessageChannel`. */
   pause: (): Promise<void> =>
     new Promise((resolve) => (typeof setImmediate === 'function' ? setImmediate(resolve) : setTimeout(resolve, 0))),
   randomBytes: (length: number): Uint8Array => crypto.getRandomValues(new Uint8Array(length)),

@@ -1,5 +1,5 @@
-import { clock } from '../fsm/clock.js';
 import { MemoirError } from '../entries/index.js';
+import { platform } from '../entries/internal.js';
 import type { User } from '../protocol/caller.js';
 import type { RequestHead } from './http/exchange.js';
 import { ProblemError } from './http/problems.js';
@@ -40,7 +40,7 @@ export function checkLogin(login: Login | undefined | null): CheckedLogin {
     throw invalidLogin('{ user } with a string or a number as user.id, or undefined');
   const expires = Number(login.expires ?? Infinity);
   if (Number.isNaN(expires)) throw invalidLogin('a Date or milliseconds since 1970 as expires');
-  if (expires <= clock.now()) throw loginExpired();
+  if (expires <= platform.clock()) throw loginExpired();
   return { user: login.user, expires };
 }
 

@@ -1,4 +1,4 @@
-import { clock } from '../fsm/clock.js';
+import { platform, startTimer } from '../entries/internal.js';
 import type { User } from '../protocol/caller.js';
 import type { Incoming } from './http/exchange.js';
 import { readJson } from './http/json-body.js';
@@ -44,7 +44,7 @@ export class RequestContext {
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController();
-      this.#cancelTimer = clock.after(this.expires - clock.now(), () => this.abort(loginExpired()));
+      this.#cancelTimer = startTimer(this.expires - platform.clock(), () => this.abort(loginExpired()));
       this.incoming.onDisconnect(() => this.abort());
     }
     return this.#controller.signal;

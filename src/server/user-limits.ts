@@ -1,4 +1,4 @@
-import { host } from './host.js';
+import { platform } from '../entries/internal.js';
 import { limitExceeded } from './http/problems.js';
 import type { ServerLimits } from './limits.js';
 
@@ -39,7 +39,7 @@ export class UserLimits {
   /** Allows any count while the user is within the burst, so that a large request is not refused for ever. */
   charge(user: string, rate: Rate, count: number): void {
     const usage = this.#users.get(user)!;
-    const now = host.elapsed();
+    const now = platform.elapsed();
     const waitMs = usage[rate] - BURST_MS - now;
     if (waitMs >= 0) throw limitExceeded(this.#limits, rate, Math.floor(waitMs / 1000) + 1);
     usage[rate] = Math.max(usage[rate], now) + (count * 1000) / this.#limits[rate];
@@ -47,7 +47,7 @@ export class UserLimits {
 
   #add(user: string): Usage {
     if (this.#users.size >= this.#sweepAt) {
-      const now = host.elapsed();
+      const now = platform.elapsed();
       for (const [name, { connections, requestsPerSecond, commandsPerSecond }] of this.#users)
         if (connections === 0 && Math.max(requestsPerSecond, commandsPerSecond) <= now) this.#users.delete(name);
       this.#sweepAt = Math.max(SWEEP_MIN, 2 * this.#users.size);

@@ -1,5 +1,5 @@
 import type { Condition } from '../../entries/internal.js';
-import { host } from '../host.js';
+import { platform } from '../../entries/internal.js';
 import { limitExceeded } from '../http/problems.js';
 import type { ServerLimits } from '../limits.js';
 
@@ -32,9 +32,9 @@ export class WorkMeter {
     if (round !== this.#round) {
       this.#round = round;
       this.#visible = 0;
-      this.#deadline = host.elapsed() + this.#limits.msPerQuery;
+      this.#deadline = platform.elapsed() + this.#limits.msPerQuery;
     }
-    if (++this.#read % CLOCK_ROWS === 0 && host.elapsed() > this.#deadline)
+    if (++this.#read % CLOCK_ROWS === 0 && platform.elapsed() > this.#deadline)
       throw limitExceeded(this.#limits, 'msPerQuery');
     return true;
   }

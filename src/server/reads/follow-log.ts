@@ -1,7 +1,6 @@
-import { clock } from '../../fsm/clock.js';
 import type { Batch, EventSchemas, Position, Tables } from '../../entries/index.js';
+import { platform, startTimer } from '../../entries/internal.js';
 import { HEARTBEAT_MS } from '../../protocol/sync.js';
-import { host } from '../host.js';
 import { closedError, ProblemError } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
 import type { ServerParts } from '../route.js';
@@ -44,16 +43,16 @@ export async function* followLog(
   const stop = (): void => void batches.return?.();
   signal.addEventListener('abort', stop);
   const slice = new Slice();
-  let due = host.elapsed() + HEARTBEAT_MS;
+  let due = platform.elapsed() + HEARTBEAT_MS;
   try {
     for (let next = batches.next(); !signal.aborted;) {
-      const read = await within(due - host.elapsed(), next);
+      const read = await within(due - platform.elapsed(), next);
       if (read?.done === true) throw closedError();
       if (read !== undefined) position = { lineage, offset: read.value.offset };
       const members = read && select(read.value);
-      if (members !== undefined || read === undefined || host.elapsed() >= due) {
+      if (members !== undefined || read === undefined || platform.elapsed() >= due) {
         yield { type: members === undefined ? 'heartbeat' : 'batch', position, ...members };
-        due = host.elapsed() + HEARTBEAT_MS;
+        due = platform.elapsed() + HEARTBEAT_MS;
       }
       await slice.pauseIfOver();
       if (read !== undefined) next = batches.next();
@@ -66,7 +65,7 @@ export async function* followLog(
 /** The value of a promise, or undefined if it takes longer. */
 function within<A>(ms: number, promise: Promise<A>): Promise<A | undefined> {
   return new Promise((resolve, reject) => {
-    const cancel = clock.after(Math.max(ms, 0), () => resolve(undefined));
+    const cancel = startTimer(Math.max(ms, 0), () => resolve(undefined));
     promise.finally(cancel).then(resolve, reject);
   });
 }

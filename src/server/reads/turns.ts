@@ -1,3 +1,4 @@
+import { platform } from '../../entries/internal.js';
 import { host } from '../host.js';
 import type { RequestContext } from '../request-context.js';
 
@@ -6,12 +7,12 @@ const SLICE_MS = 8;
 
 /** Tells a loop when to let the rest of the process go on. */
 export class Slice {
-  #end = host.elapsed() + SLICE_MS;
+  #end = platform.elapsed() + SLICE_MS;
 
   async pauseIfOver(): Promise<void> {
-    if (host.elapsed() < this.#end) return;
+    if (platform.elapsed() < this.#end) return;
     await host.pause();
-    this.#end = host.elapsed() + SLICE_MS;
+    this.#end = platform.elapsed() + SLICE_MS;
   }
 }
 

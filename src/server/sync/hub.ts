@@ -1,5 +1,5 @@
-import { clock } from '../../fsm/clock.js';
 import type { Marker, Position } from '../../entries/index.js';
+import { startTimer } from '../../entries/internal.js';
 import type { Problem } from '../../protocol/problem.js';
 import { SESSIONS } from '../../protocol/session-table-names.js';
 import { HEARTBEAT_MS } from '../../protocol/sync.js';
@@ -186,7 +186,7 @@ export class Hub {
   }
 
   #scheduleHeartbeat(): void {
-    this.#cancelHeartbeat = clock.after(HEARTBEAT_MS, () => {
+    this.#cancelHeartbeat = startTimer(HEARTBEAT_MS, () => {
       this.#scheduleHeartbeat();
       this.#flush();
       this.encoder.forget();

@@ -1,6 +1,6 @@
-import { clock } from '../../fsm/clock.js';
 import { MemoirError } from '../../entries/index.js';
 import type { Position } from '../../entries/index.js';
+import { startTimer } from '../../entries/internal.js';
 import type { SyncResume } from '../../protocol/sync.js';
 import type { UserQuery } from '../access/user-query.js';
 import { ProblemError } from '../http/problems.js';
@@ -68,6 +68,6 @@ export async function heldRows(
 
 async function catchUp(store: ReadParts['store'], position: Position): Promise<void> {
   const timeout = new AbortController();
-  const cancel = clock.after(CATCH_UP_MS, () => timeout.abort());
+  const cancel = startTimer(CATCH_UP_MS, () => timeout.abort());
   await store.waitFor(position, { signal: timeout.signal }).finally(cancel);
 }

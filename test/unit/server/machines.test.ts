@@ -7,8 +7,8 @@ import { z } from 'zod';
 import { avro } from '../../../src/entries/avro.js';
 import { commandOn } from '../../../src/entries/commands.js';
 import { createFsm } from '../../../src/entries/fsm.js';
-import { clock } from '../../../src/fsm/clock.js';
 import { serve } from '../../../src/entries/server.js';
+import { platform } from '../../../src/platform/platform.js';
 import { createBank, proposeEntries } from '../../golden/entries.js';
 import {
   add,
@@ -130,7 +130,7 @@ describe('entries of format 2', () => {
   });
 
   it('are written with the same bytes', async () => {
-    const now = vi.spyOn(clock, 'now').mockReturnValue(golden.at);
+    const now = vi.spyOn(platform, 'clock').mockReturnValue(golden.at);
     onTestFinished(() => now.mockRestore());
     expect(await proposeEntries()).toEqual(golden.entries);
   });

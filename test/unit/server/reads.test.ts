@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { host } from '../../../src/server/host.js';
+import { platform } from '../../../src/platform/platform.js';
 import { Turns } from '../../../src/server/reads/turns.js';
 import { deskAccess, deskStore, seen, servedDesk, ticket } from '../../support/servers/served-desk.js';
 
@@ -128,7 +128,7 @@ describe('POST query', () => {
     const { store, as } = servedDesk({ access: { tickets: { read: { title: 'none' } } } });
     store.transact((tx) => Array.from({ length: 200 }, (_, i) => tx.tickets.insert(ticket(10 + i))));
     let now = 0;
-    const elapsed = vi.spyOn(host, 'elapsed').mockImplementation(() => (now += 600));
+    const elapsed = vi.spyOn(platform, 'elapsed').mockImplementation(() => (now += 600));
     onTestFinished(() => elapsed.mockRestore());
     expect((await as('ada').ask(TICKETS)).limit.name).toBe('msPerQuery');
   });

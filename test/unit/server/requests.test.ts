@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { createStore } from '../../../src/entries/index.js';
 import { serve } from '../../../src/entries/server.js';
-import { host } from '../../../src/server/host.js';
+import { platform } from '../../../src/platform/platform.js';
 import {
   add,
   authenticate,
@@ -141,7 +141,7 @@ describe('limits', () => {
   });
 
   it.each(['requestsPerSecond', 'commandsPerSecond'])('allow each user a burst, and then %s', async (name) => {
-    const elapsed = vi.spyOn(host, 'elapsed').mockReturnValue(1e6);
+    const elapsed = vi.spyOn(platform, 'elapsed').mockReturnValue(1e6);
     const { post } = servedBank({ limits: { [name]: 2 } });
     const accepted = async () => {
       let count = 0;
