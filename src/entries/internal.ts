@@ -1,6 +1,7 @@
 // What the entries of memoir and its command line need from each other. Any release may change it.
 export { outputCodec } from '../codecs/standard-schema/output-codec.js';
 export { equalPlain } from '../codecs/values/equality.js';
+export { binarySearch } from '../platform/binary-search.js';
 export { platform, startTimer } from '../platform/platform.js';
 export { createQuery, selectionOf } from '../query/query.js';
 export { queryOnView, type UntypedQueryBuilder } from '../query/query-on.js';

@@ -1,6 +1,6 @@
 import { MemoirError } from '../entries/index.js';
 import type { Batch, Events, ReadableStore, Store, Tables, VerifiedSnapshot } from '../entries/index.js';
-import { platform, startTimer } from '../entries/internal.js';
+import { binarySearch, platform, startTimer } from '../entries/internal.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
 import { INSPECT, readOnlyStore } from './read-only-store.js';
@@ -135,14 +135,8 @@ export class ReplicatedFsm {
       const fields = { requested: index, head: appliedIndex };
       throw new MemoirError('OffsetInFuture', `index ${index} is not applied: the newest is ${appliedIndex}`, fields);
     }
-    let low = floor - 1;
-    let high = head;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if (metaOf(this.#store.batch(middle))!.index <= index) low = middle;
-      else high = middle - 1;
-    }
-    if (low >= floor || index >= this.#indexBefore(floor)) return low;
+    const offset = binarySearch(floor, head + 1, (at) => metaOf(this.#store.batch(at))!.index > index) - 1;
+    if (offset >= floor || index >= this.#indexBefore(floor)) return offset;
     throw this.#compacted(index, floor);
   }
 

@@ -1,6 +1,7 @@
 import { compareBounds, type KeyInterval } from '../codecs/keys/key-range.js';
 import { compareKeys, type Key } from '../codecs/keys/key.js';
 import type { Log } from '../log/log.js';
+import { binarySearch } from '../platform/binary-search.js';
 import { platform } from '../platform/platform.js';
 import { isStackFull } from '../platform/stack-guard.js';
 import type { TableIndex } from '../projections/indexes/table-index.js';
@@ -122,12 +123,6 @@ export class ChangedKeys {
 
 function hasKeyIn(keys: readonly Key[], interval: KeyInterval): boolean {
   const boundAt = (at: number) => ({ parts: keys[at]!, side: 0, isPrefix: false }) as const;
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareBounds(interval.low, boundAt(middle)) > 0) low = middle + 1;
-    else high = middle;
-  }
-  return low < keys.length && compareBounds(interval.high, boundAt(low)) >= 0;
+  const first = binarySearch(0, keys.length, (at) => compareBounds(interval.low, boundAt(at)) <= 0);
+  return first < keys.length && compareBounds(interval.high, boundAt(first)) >= 0;
 }

@@ -1,3 +1,4 @@
+import { binarySearch } from '../../platform/binary-search.js';
 import { platform } from '../../platform/platform.js';
 import type { QueuedDelivery } from './delivery-queue.js';
 
@@ -24,15 +25,9 @@ export class RetrySchedule {
 
   add(delivery: QueuedDelivery, ms: number): void {
     const until = platform.elapsed() + ms;
-    let low = 0;
-    let high = this.#waiting.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#waiting[middle]!.until > until) low = middle + 1;
-      else high = middle;
-    }
-    this.#waiting.splice(low, 0, { delivery, until });
-    if (low === this.#waiting.length - 1) void this.#wait(ms);
+    const at = binarySearch(0, this.#waiting.length, (i) => this.#waiting[i]!.until <= until);
+    this.#waiting.splice(at, 0, { delivery, until });
+    if (at === this.#waiting.length - 1) void this.#wait(ms);
   }
 
   /** Replaces each delivery, or drops it. */

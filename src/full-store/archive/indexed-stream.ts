@@ -1,6 +1,6 @@
 import { eventsIn, type ArchivedStream, type FoundEvent } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { bisect } from '../../platform/bisect.js';
+import { binarySearch } from '../../platform/binary-search.js';
 import { EVENTS_PER_KEY, groupOf } from './index-keys.js';
 
 export interface IndexedStreamParts {
@@ -51,7 +51,7 @@ export class IndexedStream implements ArchivedStream {
   }
 
   firstPosition(last: number): number | undefined {
-    const first = bisect(0, groupOf(last), (group) => this.#parts.offsetsOf(group).length > 0);
+    const first = binarySearch(0, groupOf(last), (group) => this.#parts.offsetsOf(group).length > 0);
     return this.atOrAfter(first * EVENTS_PER_KEY + 1, last)?.position;
   }
 

@@ -2,7 +2,7 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.js';
 import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
 import type { ByteLog, LogEntry, ReadableLog } from '../../log/byte-log.js';
-import { bisect } from '../../platform/bisect.js';
+import { binarySearch } from '../../platform/binary-search.js';
 import { MemoirError } from '../../platform/errors.js';
 import { slicedPacer, type Pacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
@@ -70,7 +70,7 @@ async function fillGap(
     await pacer.pause();
     const start = offset;
     const distance = SPACING_FACTOR * spacing;
-    const target = bisect(start + 1, next.offset, (end) => bytesBetween(start, end, sizes) >= distance);
+    const target = binarySearch(start + 1, next.offset, (end) => bytesBetween(start, end, sizes) >= distance);
     if (bytesBetween(target, next.offset, sizes) < spacing) return;
     const bytes = await encodeStateAt(builder, target, pacer);
     const needed = spacingFor(bytes.length, sizes);

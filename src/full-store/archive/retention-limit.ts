@@ -1,7 +1,7 @@
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import type { IndexableLog, IndexedLog } from '../../log/indexed-log.js';
 import type { Keep } from '../../log/retention-options.js';
-import { bisect } from '../../platform/bisect.js';
+import { binarySearch } from '../../platform/binary-search.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/pacer.js';
 import type { Steps } from '../../platform/steps.js';
@@ -41,7 +41,7 @@ export function* firstWithin(
   const { batches = Infinity, ageMs = Infinity, bytes = Infinity } = limits;
   const counted = Math.max(retainedFrom, head + 1 - batches);
   const isSmallEnough = (offset: number): boolean => indexed === undefined || indexed.bytesFrom(offset) <= bytes;
-  const first = bytes === Infinity ? counted : bisect(counted, head + 1, isSmallEnough);
+  const first = bytes === Infinity ? counted : binarySearch(counted, head + 1, isSmallEnough);
   if (ageMs === Infinity) return first;
   try {
     return Math.max(first, 1 + (yield* retained.offsetAt(retention.times.newest - ageMs - 1, pacer)));

@@ -5,7 +5,7 @@ import {
   type OffsetRange,
   type ScannedStream,
 } from '../../log/archive.js';
-import { bisect } from '../../platform/bisect.js';
+import { binarySearch } from '../../platform/binary-search.js';
 import type { Steps } from '../../platform/steps.js';
 
 /**
@@ -79,6 +79,6 @@ class EventList implements ScannedStream {
   }
 
   #countBefore(position: number): number {
-    return bisect(0, this.found.length, (i) => this.found[i]!.position >= position);
+    return binarySearch(0, this.found.length, (i) => this.found[i]!.position >= position);
   }
 }

@@ -1,6 +1,7 @@
 import { Buffer } from 'node:buffer';
 
 import { compareKeys, decodeKey, encodeKey, type Key, type KeyPart } from '../../entries/index.js';
+import { binarySearch } from '../../entries/internal.js';
 import { cutText } from '../shown.js';
 import type { AnyTable, Moment, Row } from '../source.js';
 import type { WorkLimit } from '../work-limit.js';
@@ -58,14 +59,8 @@ export async function sortedRows(
 /** Adds a row at its place, and drops the last one if there are too many. */
 function insert(first: Candidate[], added: Candidate, limit: number, order: (a: Key, b: Key) => number): void {
   if (first.length === limit && order(added.at, first.at(-1)!.at) > 0) return;
-  let low = 0;
-  let high = first.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (order(first[middle]!.at, added.at) < 0) low = middle + 1;
-    else high = middle;
-  }
-  first.splice(low, 0, added);
+  const place = binarySearch(0, first.length, (i) => order(first[i]!.at, added.at) >= 0);
+  first.splice(place, 0, added);
   if (first.length > limit) first.pop();
 }
 

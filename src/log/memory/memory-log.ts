@@ -1,4 +1,5 @@
 import { assert } from '../../platform/assert.js';
+import { binarySearch } from '../../platform/binary-search.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
 import type { Log } from '../log.js';
@@ -113,15 +114,9 @@ export class MemoryLog implements Log {
   }
 
   offsetAt(time: number): number {
-    let low = this.#floor;
-    let high = this.#head + 1;
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      if (this.timeOf(middle) <= time) low = middle + 1;
-      else high = middle;
-    }
-    if (low === this.#floor && this.#belowAt > time) throw compactedError(this, this.#floor - 1);
-    return low - 1;
+    const firstLater = binarySearch(this.#floor, this.#head + 1, (offset) => this.timeOf(offset) > time);
+    if (firstLater === this.#floor && this.#belowAt > time) throw compactedError(this, this.#floor - 1);
+    return firstLater - 1;
   }
 
   truncateBefore(offset: number): void {

@@ -1,4 +1,4 @@
-import { bisect } from '../../../platform/bisect.js';
+import { binarySearch } from '../../../platform/binary-search.js';
 
 export interface Match {
   readonly at: number;
@@ -74,7 +74,7 @@ export function finderByWord(texts: readonly string[]): FindTexts {
 /** The longest of the sorted texts that is whole at a position; the empty text if there is none. */
 function longestAt(text: string, at: number, sorted: readonly string[]): string {
   const lastUpTo = (bound: string): string | undefined =>
-    sorted[bisect(0, sorted.length, (i) => sorted[i]! > bound) - 1];
+    sorted[binarySearch(0, sorted.length, (i) => sorted[i]! > bound) - 1];
   let rest = text.slice(at);
   for (let found = lastUpTo(rest); found !== undefined; found = lastUpTo(rest)) {
     let common = 0;

@@ -1,5 +1,6 @@
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
+import { binarySearch } from '../../../platform/binary-search.js';
 import { frameLength, readFrame, type Frame } from '../../format/frame.js';
 import { SegmentError } from './segment-reader.js';
 
@@ -16,14 +17,7 @@ export interface EntrySpan {
 
 /** The number of pairs whose offset is at most the given one. */
 export function pairsUpTo(positions: Positions, offset: number): number {
-  let low = 0;
-  let high = positions.length / 2;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (positions[2 * middle]! <= offset) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return binarySearch(0, positions.length / 2, (pair) => positions[2 * pair]! > offset);
 }
 
 /** The most bytes that are read at once, unless a single block is larger. */
