@@ -24,6 +24,7 @@
  * - No tag is 0x00 or 0xff. So the keys that begin with `k` lie from `k` up to, not including, `k` and a byte 0xff.
  */
 import { MemoirError, show } from '../../platform/errors.js';
+import { toHex } from '../bytes/hex.js';
 import { toKey, type Key, type KeyPart } from './key.js';
 
 export const TAG = {
@@ -208,7 +209,7 @@ function decodeMagnitude(source: Source, mask: 0 | 0xff): bigint {
   if (mask !== 0) invert(bytes, 0);
   if (bytes[0] === 0) throw malformed(source, 'a bigint begins with a zero byte');
   if (length === 0 && mask !== 0) throw malformed(source, 'a bigint below zero has no bytes');
-  const hex = Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  const hex = toHex(bytes);
   try {
     return BigInt(`0x0${hex}`);
   } catch (error) {

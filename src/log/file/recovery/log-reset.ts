@@ -1,3 +1,4 @@
+import { toHex } from '../../../codecs/bytes/hex.js';
 import { prepareShutdownMarker, type ShutdownMarker } from './shutdown-marker.js';
 import { refusedError } from '../files/file-errors.js';
 import type { Disk } from '../host/disk.js';
@@ -9,7 +10,6 @@ import {
   snapshotName,
   snapshotsIn,
 } from '../files/file-names.js';
-import { toHex } from '../segments/segment-header.js';
 import { commitTemporary, writeTemporary } from '../files/atomic-write.js';
 
 // A reset replaces the content of a log with a snapshot, in three steps. First, the snapshot is written under a name

@@ -1,10 +1,11 @@
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
+import { toHex } from '../../../codecs/bytes/hex.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { runSteps, settled, type Steps } from '../../../platform/steps.js';
 import type { EntryRef } from '../segments/hash-chain.js';
 import { hasCode, type Disk, type SyncDisk } from '../host/disk.js';
 import { SHUTDOWN_MARKER } from '../files/file-names.js';
-import { parseDigest, toHex } from '../segments/segment-header.js';
+import { parseDigest } from '../segments/segment-header.js';
 import { createSteps, readIfExists, writeTemporary } from '../files/atomic-write.js';
 
 /** Part of the checksum of a reset marker, so that no other marker is taken for one. */

@@ -1,5 +1,6 @@
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { containerHead, readHead } from '../../../codecs/bytes/avro-container.js';
+import { toHex } from '../../../codecs/bytes/hex.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import type { WrittenSchema } from '../../byte-log.js';
 import { hasStreamState, needsIds } from '../../format/batch-schema.js';
@@ -157,10 +158,6 @@ export function parseSegmentHeader(bytes: Uint8Array): SegmentHeader {
   if (!Number.isSafeInteger(base) || !equalBytes(head.bytes, bytes.subarray(0, reader.at)))
     throw new SegmentError('has a damaged header', 0);
   return head;
-}
-
-export function toHex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
 export function parseDigest(text: string): Uint8Array {
