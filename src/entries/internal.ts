@@ -1,4 +1,5 @@
 // What the entries of memoir and its command line need from each other. Any release may change it.
+export { concatBytes } from '../codecs/bytes/byte-arrays.js';
 export { outputCodec } from '../codecs/standard-schema/output-codec.js';
 export { equalPlain } from '../codecs/values/equality.js';
 export { binarySearch } from '../platform/binary-search.js';

@@ -1,6 +1,6 @@
 import { MemoirError } from '../entries/index.js';
 import type { Batch, Events, ReadableStore, Store, Tables, VerifiedSnapshot } from '../entries/index.js';
-import { binarySearch, platform, startTimer } from '../entries/internal.js';
+import { binarySearch, concatBytes, platform, startTimer } from '../entries/internal.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
 import { INSPECT, readOnlyStore } from './read-only-store.js';
@@ -250,11 +250,5 @@ async function readAll(source: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
     throw new MemoirError('OptionInvalid', 'restore needs a Uint8Array or an async iterable of them');
   const chunks: Uint8Array[] = [];
   for await (const chunk of source) chunks.push(chunk);
-  const bytes = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, at);
-    at += chunk.length;
-  }
-  return bytes;
+  return concatBytes(chunks);
 }

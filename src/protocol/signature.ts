@@ -1,4 +1,5 @@
 import { toBase64Url } from '../codecs/bytes/base64url.js';
+import { concatBytes } from '../codecs/bytes/byte-arrays.js';
 import { sha256 } from '../codecs/bytes/sha256.js';
 
 const BLOCK_BYTES = 64;
@@ -15,10 +16,7 @@ export function signerOf(secret: Uint8Array): (text: string) => string {
 }
 
 function hashOf(pad: Uint8Array, message: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(BLOCK_BYTES + message.length);
-  bytes.set(pad);
-  bytes.set(message, BLOCK_BYTES);
-  return sha256(bytes);
+  return sha256(concatBytes([pad, message]));
 }
 
 /** Compares in a time that does not tell how much of a signature is right. */

@@ -1,3 +1,4 @@
+import { concatBytes } from './byte-arrays.js';
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter, LONG_BYTES_MAX } from './byte-writer.js';
 import { ValueError } from './value-error.js';
@@ -76,11 +77,7 @@ export function writeBlock(to: ByteWriter, count: number, data: Uint8Array, sync
 export function blockOf(count: number, data: Uint8Array, sync: Uint8Array): Uint8Array {
   const head = new ByteWriter(32);
   beginBlock(head, count, data.length);
-  const block = new Uint8Array(head.at + data.length + sync.length);
-  block.set(head.bytes.subarray(0, head.at));
-  block.set(data, head.at);
-  block.set(sync, head.at + data.length);
-  return block;
+  return concatBytes([head.bytes.subarray(0, head.at), data, sync]);
 }
 
 /** Reads the header of a container file from any writer. @throws `ValueError` `FormatUnknown`, `Damaged` */

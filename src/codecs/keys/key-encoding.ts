@@ -24,6 +24,7 @@
  * - No tag is 0x00 or 0xff. So the keys that begin with `k` lie from `k` up to, not including, `k` and a byte 0xff.
  */
 import { MemoirError, show } from '../../platform/errors.js';
+import { concatBytes } from '../bytes/byte-arrays.js';
 import { toHex } from '../bytes/hex.js';
 import { toKey, type Key, type KeyPart } from './key.js';
 
@@ -60,14 +61,7 @@ const encoder = new TextEncoder();
  * ```
  */
 export function encodeKey(key: Key): Uint8Array {
-  const parts = toKey(key, { table: 'encodeKey', index: 'key' }).map(encodePart);
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
+  return concatBytes(toKey(key, { table: 'encodeKey', index: 'key' }).map(encodePart));
 }
 
 export function encodePart(part: KeyPart): Uint8Array {

@@ -1,3 +1,4 @@
+import { concatBytes } from '../../codecs/bytes/byte-arrays.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { BlockRef } from './block-chain.js';
@@ -71,7 +72,7 @@ export class LargeValues {
       const next = names.slice(all.length, all.length + READ_AHEAD);
       all.push(...(await Promise.all(next.map(async (part) => this.#store.get(part)))));
     }
-    if (!all.includes(undefined)) return concat(all as readonly Uint8Array[]);
+    if (!all.includes(undefined)) return concatBytes(all as readonly Uint8Array[]);
     // They are gone if the value was replaced or deleted in the meantime.
     if (!this.#store.isLinearizable || (await this.describe(name))?.parts !== found.parts) return undefined;
     throw new MemoirError('Damaged', `the database has lost a part of ${name}`);
@@ -153,14 +154,4 @@ async function* inParts(chunks: Chunks, size: number): AsyncGenerator<Uint8Array
     }
   }
   if (filled > 0) yield part.subarray(0, filled);
-}
-
-function concat(parts: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const part of parts) {
-    all.set(part, at);
-    at += part.length;
-  }
-  return all;
 }

@@ -1,3 +1,4 @@
+import { concatBytes } from '../../entries/internal.js';
 import type { Problem } from '../../protocol/problem.js';
 import { toWire } from '../../protocol/wire-values.js';
 
@@ -66,9 +67,6 @@ export class BodyBuffer {
   }
 
   bytes(): Uint8Array {
-    if (this.#chunks.length === 1) return this.#chunks[0]!;
-    const all = new Uint8Array(this.#length);
-    this.#chunks.reduce((at, chunk) => (all.set(chunk, at), at + chunk.length), 0);
-    return all;
+    return this.#chunks.length === 1 ? this.#chunks[0]! : concatBytes(this.#chunks);
   }
 }
