@@ -1,4 +1,4 @@
-import { concatBytes } from './byte-arrays.js';
+import { concatBytes, equalBytes } from './byte-arrays.js';
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter, LONG_BYTES_MAX } from './byte-writer.js';
 import { ValueError } from './value-error.js';
@@ -124,7 +124,7 @@ export function readBlock(reader: ByteReader, sync: Uint8Array): ContainerBlock 
   const data = reader.window(size);
   const marker = reader.at;
   const actual = reader.fixed(SYNC_BYTES);
-  if (!isSame(sync, actual))
+  if (!equalBytes(sync, actual))
     throw new ValueError('Damaged', `has no sync marker at byte ${marker}, where the block of byte ${at} ends`);
   return { count, at, data };
 }
@@ -146,7 +146,7 @@ function rawHead(reader: ByteReader): RawHead {
     const { at } = reader;
     const sync = reader.fixed(SYNC_BYTES).slice();
     const isOurs = [...values.keys()].some((name) => name.startsWith('memoir.'));
-    const isChanged = isOurs && !isSame(hash128(reader.bytes.subarray(from, at)), sync);
+    const isChanged = isOurs && !equalBytes(hash128(reader.bytes.subarray(from, at)), sync);
     if (isMagic || isOurs) return { values, sync, isOurs, isChanged };
   } catch (error) {
     if (isMagic) throw error;
@@ -156,11 +156,7 @@ function rawHead(reader: ByteReader): RawHead {
 
 /** Reads the magic bytes; true if they are those of a container file. */
 function readMagic(reader: ByteReader): boolean {
-  return isSame(MAGIC, reader.fixed(Math.min(MAGIC.length, reader.end - reader.at)));
-}
-
-function isSame(one: Uint8Array, other: Uint8Array): boolean {
-  return one.every((byte, i) => byte === other[i]);
+  return equalBytes(MAGIC, reader.fixed(Math.min(MAGIC.length, reader.end - reader.at)));
 }
 
 /** A map is encoded in blocks; a negative count means that the block's size in bytes follows. */

@@ -17,3 +17,9 @@ export function concatBytes(parts: readonly ArrayLike<number>[]): Uint8Array {
   }
   return bytes;
 }
+
+export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}

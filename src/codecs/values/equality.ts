@@ -1,3 +1,4 @@
+import { equalBytes } from '../bytes/byte-arrays.js';
 import { isPlainObject } from './plain-data.js';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -65,7 +66,7 @@ function equalObjects(a: object, b: object, nesting: Nesting): boolean {
   if (a instanceof Date || b instanceof Date)
     return a instanceof Date && b instanceof Date && Object.is(a.getTime(), b.getTime());
   if (a instanceof Uint8Array || b instanceof Uint8Array)
-    return a instanceof Uint8Array && b instanceof Uint8Array && a.length === b.length && a.every((x, i) => x === b[i]);
+    return a instanceof Uint8Array && b instanceof Uint8Array && equalBytes(a, b);
   // Live queries may return Maps and Sets, which are compared by their entries in order.
   if (a instanceof Map) return b instanceof Map && a.size === b.size && equalArrays([...a], [...b], nesting);
   if (a instanceof Set) return b instanceof Set && a.size === b.size && equalArrays([...a], [...b], nesting);

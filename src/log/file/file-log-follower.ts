@@ -1,7 +1,7 @@
+import { equalBytes } from '../../codecs/bytes/byte-arrays.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { LogEntry, FollowedLog, ReadableSnapshotStore } from '../byte-log.js';
-import { equalBytes } from '../format/frame.js';
 import type { IndexableLog, IndexedLog, Indexer } from '../indexed-log.js';
 import { contentsId } from './backup/contents-id.js';
 import { FolderIndexes } from './segment-indexes/folder-indexes.js';

@@ -1,9 +1,9 @@
+import { equalBytes } from '../../codecs/bytes/byte-arrays.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { unconvertedReaders, type TableReader } from '../../codecs/evolution/schema-readers.js';
 import { tableLabel, StateHash } from '../../codecs/values/state-hash.js';
 import type { AnyBatch, RememberedId } from '../batch.js';
-import { equalBytes } from './frame.js';
 import {
   verifyChecksum,
   decodeSnapshot,

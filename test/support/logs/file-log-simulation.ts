@@ -1,7 +1,7 @@
+import { equalBytes } from '../../../src/codecs/bytes/byte-arrays.js';
 import type { FileLogOptions } from '../../../src/entries/log-file.js';
 import { MemoirError } from '../../../src/platform/errors.js';
 import type { ByteLog, LogEntry } from '../../../src/log/byte-log.js';
-import { equalBytes } from '../../../src/log/format/frame.js';
 import { collect } from '../async/async-iterables.js';
 import { bodyOf, schemaOf } from './byte-log-contract.js';
 import type { SimulatedDisk } from './simulated-disk.js';

@@ -1,5 +1,5 @@
+import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { MemoirError, show } from '../../../platform/errors.js';
-import { equalBytes } from '../../format/frame.js';
 import { readIfExists } from '../files/atomic-write.js';
 import type { FileIdentity } from '../host/disk.js';
 import type { Host } from '../host/host.js';

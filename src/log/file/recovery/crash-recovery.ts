@@ -1,5 +1,6 @@
+import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { MemoirError } from '../../../platform/errors.js';
-import { equalBytes, NO_DIGEST } from '../../format/frame.js';
+import { NO_DIGEST } from '../../format/frame.js';
 import { lineageAfterCrash } from '../../lineage.js';
 import { FolderIndexes } from '../segment-indexes/folder-indexes.js';
 import type { EntryRef } from '../segments/hash-chain.js';

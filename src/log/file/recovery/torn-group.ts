@@ -3,8 +3,9 @@
 // still have the zeros of free space, which tells them from damage. etcd does the same, in `isTornEntry`. See ADR 019.
 
 import { SYNC_BYTES } from '../../../codecs/bytes/avro-container.js';
+import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
-import { equalBytes, findFrame } from '../../format/frame.js';
+import { findFrame } from '../../format/frame.js';
 import { canBeInFreeSpace, OVERWRITE_BYTES_MAX, SECTOR_BYTES } from '../segments/free-space.js';
 
 /** The most bytes before the entries of a block that is written over free space. */

@@ -1,5 +1,5 @@
+import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
-import { equalBytes } from '../../format/frame.js';
 import { verifyIndexes, type IndexReport } from '../segment-indexes/verify-indexes.js';
 import { logFilesOf, type LogFiles } from '../recovery/log-reset.js';
 import { readShutdownMarker } from '../recovery/shutdown-marker.js';

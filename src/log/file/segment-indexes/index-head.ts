@@ -1,8 +1,9 @@
+import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { ByteWriter, writeUint32 } from '../../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
-import { DIGEST_BYTES, equalBytes } from '../../format/frame.js';
+import { DIGEST_BYTES } from '../../format/frame.js';
 import type { SegmentExtent } from '../segments/segment.js';
 import type { OpenFiles } from './open-files.js';
 

@@ -1,5 +1,6 @@
+import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
-import { equalBytes, readFrame, type Digest, type Frame } from '../../format/frame.js';
+import { readFrame, type Digest, type Frame } from '../../format/frame.js';
 import { SegmentError, type SegmentBlock } from './segment-reader.js';
 
 /** An entry and its digest. */

@@ -1,10 +1,11 @@
+import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { containerHead, readHead } from '../../../codecs/bytes/avro-container.js';
 import { toHex } from '../../../codecs/bytes/hex.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import type { WrittenSchema } from '../../byte-log.js';
 import { hasStreamState, needsIds } from '../../format/batch-schema.js';
-import { DIGEST_BYTES, equalBytes } from '../../format/frame.js';
+import { DIGEST_BYTES } from '../../format/frame.js';
 import type { DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
 import { SegmentError } from './segment-reader.js';

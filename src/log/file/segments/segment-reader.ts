@@ -1,6 +1,6 @@
+import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
-import { equalBytes } from '../../format/frame.js';
 import type { DiskFile } from '../host/disk.js';
 import { readRange } from '../files/atomic-write.js';
 import { FREE_SPACE_HEAD_BYTES, isFreeSpace } from './free-space.js';

@@ -1,3 +1,4 @@
+import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
 import { beginBlock, BLOCK_OVERHEAD_BYTES_MAX } from '../../../codecs/bytes/avro-container.js';
 import { assert } from '../../../platform/assert.js';
@@ -5,7 +6,6 @@ import { MemoirError } from '../../../platform/errors.js';
 import {
   BODY_BYTES_MAX,
   DIGEST_BYTES,
-  equalBytes,
   FRAME_OVERHEAD_BYTES,
   offsetOfBody,
   writeFrame,
