@@ -1,4 +1,5 @@
 import { MemoirError, show, type ErrorCode, type ErrorFields } from '../../platform/errors.js';
+import { isValidDate } from '../values/plain-data.js';
 
 /** The types of a key's parts. */
 export type KeyPart = string | number | bigint | boolean | Date | null;
@@ -86,15 +87,6 @@ export function isKeyPart(value: unknown): value is KeyPart {
       return value === null || isValidDate(value);
     default:
       return false;
-  }
-}
-
-/** `getTime` throws for objects that only inherit from Date. */
-function isValidDate(value: object): boolean {
-  try {
-    return value instanceof Date && !Number.isNaN(value.getTime());
-  } catch {
-    return false;
   }
 }
 

@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
 
 import { readBase64Url, toBase64Url } from '../bytes/base64url.js';
+import { isValidDate } from './plain-data.js';
 
 /** Date, time and time zone, with at most three digits of a second's fraction, which is the precision of a Date. */
 const ISO = /^((?:\d{4}|[+-]\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,3}))?(?:Z|([+-])([01]\d|2[0-3]):([0-5]\d))$/;
@@ -44,7 +45,7 @@ class ScalarType<A, Tag extends string> extends t.Type<A, string> {
 export const date: t.Type<Date, string> & { readonly _tag: 'DateType' } = new ScalarType(
   'DateType',
   'date',
-  isDate,
+  isValidDate,
   (value) => (typeof value === 'string' ? readDate(value) : new Date(value)),
   (value) => value.toISOString(),
 );
@@ -71,15 +72,6 @@ export const bytes: t.Type<Uint8Array, string> & { readonly _tag: 'BytesType' } 
   (value) => (typeof value === 'string' ? readBase64Url(value) : new Uint8Array(value)),
   toBase64Url,
 );
-
-/** `getTime` throws for objects that only inherit from Date. */
-function isDate(value: unknown): value is Date {
-  try {
-    return value instanceof Date && !Number.isNaN(value.getTime());
-  } catch {
-    return false;
-  }
-}
 
 /** `isView` is false for objects that only inherit from Uint8Array. */
 function isBytes(value: unknown): value is Uint8Array {

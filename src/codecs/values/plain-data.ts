@@ -11,6 +11,15 @@ export function isPlainObject(value: unknown): value is Readonly<Record<string, 
   return Object.getPrototypeOf(prototype) === null && Object.hasOwn(prototype as object, 'hasOwnProperty');
 }
 
+/** False for an invalid Date, and for an object that only inherits from Date, whose `getTime` throws. */
+export function isValidDate(value: unknown): value is Date {
+  try {
+    return value instanceof Date && !Number.isNaN(value.getTime());
+  } catch {
+    return false;
+  }
+}
+
 /** Sets an own property, even one named `__proto__`, which an assignment would take for the prototype. */
 export function setOwn(target: Record<string, unknown>, name: string, value: unknown): void {
   if (name === '__proto__') {
