@@ -1,4 +1,4 @@
-import { getOwn, plainObjectClass, setOwn } from '../values/plain-data.js';
+import { getOwn, isInherited, plainObjectClass, setOwn } from '../values/plain-data.js';
 import { avroName } from '../shapes/avro-names.js';
 import type { FieldShape } from '../shapes/shape.js';
 import { types, type Tap, type TapType, type TypeOptions } from './avsc-internals.js';
@@ -40,11 +40,6 @@ function partialType(fields: readonly FieldShape[], schema: unknown, options: Ty
     }
   }
   return new PartialType(schema, options);
-}
-
-/** True for the names of properties that all objects inherit. */
-function isInherited(name: string): boolean {
-  return name in Object.prototype;
 }
 
 /** Quotes a name for use in generated code. */

@@ -1,6 +1,6 @@
 import { generate, numbered } from '../../platform/generated-code.js';
 import { atPath, ValueError } from '../bytes/value-error.js';
-import { getOwn, plainObjectClass, setOwn } from './plain-data.js';
+import { getOwn, isInherited, plainObjectClass, setOwn } from './plain-data.js';
 import type { TraversalLimits } from './traversal-limits.js';
 
 type Data = Readonly<Record<string, unknown>>;
@@ -128,11 +128,6 @@ export function codeOfField(
   const quoted = JSON.stringify(name);
   const read = isInherited(name) ? 'getOwn' : optional ? 'get' : undefined;
   return read === undefined ? `${from}[${quoted}]` : `${read}(${from}, ${quoted})`;
-}
-
-/** True for the names of properties that all objects inherit. */
-function isInherited(name: string): boolean {
-  return name in Object.prototype;
 }
 
 function missing({ expected }: KnownField): ValueError {

@@ -27,6 +27,11 @@ export function setOwn(target: Record<string, unknown>, name: string, value: unk
   } else target[name] = value;
 }
 
+/** True for the names of properties that all objects inherit. */
+export function isInherited(name: string): boolean {
+  return name in Object.prototype;
+}
+
 /** Reads an own property and ignores inherited ones. */
 export function getOwn(source: Readonly<Record<string, unknown>>, name: string): unknown {
   return name in Object.prototype && !Object.hasOwn(source, name) ? undefined : source[name];
