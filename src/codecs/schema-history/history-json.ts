@@ -2,6 +2,7 @@ import * as t from 'io-ts';
 
 import { ValueError } from '../bytes/value-error.js';
 import { readShape } from '../schema/parse-shape.js';
+import { parseOrUndefined } from '../values/plain-json.js';
 import type { SchemaRecord } from './schema-history.js';
 
 export function recordToJson({ history, ids, release }: SchemaRecord): string {
@@ -10,20 +11,12 @@ export function recordToJson({ history, ids, release }: SchemaRecord): string {
 
 /** Parses the result of `recordToJson`. @throws a `ValueError` `Damaged` */
 export function recordFromJson(text: string): SchemaRecord {
-  const data = parseJson(text);
+  const data = parseOrUndefined(text);
   if (!recordCodec().is(data)) throw new ValueError('Damaged', 'has an invalid history of its schema');
   const { ids, release, ...history } = data as SchemaRecord['history'] & Omit<SchemaRecord, 'history'>;
   for (const { versions } of [...history.tables, ...history.events])
     for (const version of versions) version.row = readShape(version.row);
   return { history, ids, release };
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function recordCodec(): { readonly is: (data: unknown) => boolean } {

@@ -144,3 +144,12 @@ function readSpecial(name: string, json: unknown, whole: unknown): unknown {
       throw new ValueError('Damaged', `has an unknown escape ${name}`);
   }
 }
+
+/** As `JSON.parse`, but returns undefined for a text that is not JSON. */
+export function parseOrUndefined(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,5 +1,6 @@
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
+import { parseOrUndefined } from '../../codecs/values/plain-json.js';
 
 /**
  * Sequences with this prefix record what projections depend on. They are not part of the state hash. Snapshots have
@@ -33,12 +34,4 @@ export function readDependencyNote(text = '{}'): Sequences {
   if (entries?.every(([name, value]) => !isHashedSequence(name) && Number.isSafeInteger(value)) !== true)
     throw new ValueError('Damaged', 'has invalid dependencies of projections in its header');
   return new Map(entries as [string, number][]);
-}
-
-function parseOrUndefined(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,3 +1,4 @@
+import { parseOrUndefined } from '../../../codecs/values/plain-json.js';
 import type { FileIdentity } from '../host/disk.js';
 import type { Owner } from '../host/host.js';
 
@@ -40,12 +41,8 @@ export function encodeLockRecord(record: LockRecord): Uint8Array {
 
 /** Returns undefined for a file that is damaged, or that is being written. */
 export function decodeLockRecord(bytes: Uint8Array): LockRecord | undefined {
-  try {
-    const record = JSON.parse(new TextDecoder().decode(bytes)) as Partial<LockRecord> | null;
-    return typeof record?.pid === 'number' && typeof record.host === 'string' ? (record as LockRecord) : undefined;
-  } catch {
-    return undefined;
-  }
+  const record = parseOrUndefined(new TextDecoder().decode(bytes)) as Partial<LockRecord> | null | undefined;
+  return typeof record?.pid === 'number' && typeof record.host === 'string' ? (record as LockRecord) : undefined;
 }
 
 /** Whether a file is another one than the record was written to, such as a copy. */
