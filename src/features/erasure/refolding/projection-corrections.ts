@@ -1,5 +1,6 @@
 import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
+import { withReaders } from '../../derived-tables/build/projection-versions.js';
 import type { ProjectionDefinition } from '../../derived-tables/definition/projection.js';
 import { applyChange } from '../../../projections/tables/apply-batch.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
@@ -121,11 +122,4 @@ export class ProjectionCorrections {
 
 export function tablesOf(definitions: Definitions): readonly string[] {
   return definitions.flatMap(({ tables }) => [...tables.keys()]);
-}
-
-/** The projections that pass a test, and those that read their tables, in the same order. */
-function withReaders(all: Definitions, test: (one: ProjectionDefinition) => boolean): Definitions {
-  const found: ProjectionDefinition[] = [];
-  for (const one of all) if (test(one) || tablesOf(found).some((table) => one.sources.has(table))) found.push(one);
-  return found;
 }
