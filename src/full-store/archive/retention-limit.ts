@@ -1,8 +1,8 @@
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import type { IndexableLog, IndexedLog } from '../../log/indexed-log.js';
+import { isCompacted } from '../../log/position.js';
 import type { Keep } from '../../log/retention-options.js';
 import { binarySearch } from '../../platform/binary-search.js';
-import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/pacer.js';
 import type { Steps } from '../../platform/steps.js';
 import type { FullParts } from '../full-parts.js';
@@ -47,7 +47,7 @@ export function* firstWithin(
     return Math.max(first, 1 + (yield* retained.offsetAt(retention.times.newest - ageMs - 1, pacer)));
   } catch (error) {
     // No batch is that old.
-    if (error instanceof MemoirError && error.code === 'OffsetCompacted') return first;
+    if (isCompacted(error)) return first;
     throw error;
   }
 }

@@ -1,5 +1,6 @@
 import type { AnyStreamEvent, StreamRange } from '../../../log/event-stream-types.js';
-import { MemoirError, show } from '../../../platform/errors.js';
+import { isCompacted } from '../../../log/position.js';
+import { show, type MemoirError } from '../../../platform/errors.js';
 import type { AnyStream } from './state-stream.js';
 
 /**
@@ -51,7 +52,7 @@ export class LocalStream implements AnyStream {
   }
 
   #haltIfMissing(error: unknown): unknown {
-    if (!(error instanceof MemoirError) || error.code !== 'OffsetCompacted') return error;
+    if (!isCompacted(error)) return error;
     const problem = `reads events of the stream ${show(this.name)} that this node does not have, but others may`;
     return this.#halt(problem, ADVICE, error);
   }

@@ -10,7 +10,7 @@ import { readShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-ma
 import { forEachFrame, HashChain, type EntryRef } from '../segments/hash-chain.js';
 import { endFormat1 } from '../segments/next-segment.js';
 import { encodeSegmentHeader, readSegmentHeader, saltFor, type SegmentHeader } from '../segments/segment-header.js';
-import { SegmentReader } from '../segments/segment-reader.js';
+import { blocksOf } from '../segments/segment-reader.js';
 import { encodeGroup } from '../segments/segment-writer.js';
 import { runInSlices } from './file-report.js';
 
@@ -75,9 +75,7 @@ async function correctSegment(
     const original = new HashChain({ offset: old.base - 1, digest: old.previous }, host.digest);
     const chunks = async function* (): AsyncGenerator<Uint8Array> {
       yield header.bytes;
-      const reader = new SegmentReader(file, old.syncMarker, old.bytes.length, size);
-      for (let block; (block = reader.next()) !== undefined || (await reader.fill());) {
-        if (block === undefined) continue;
+      for await (const block of blocksOf(file, { header: old, size })) {
         const { bytes, end } = block;
         const bodies: Uint8Array[] = [];
         forEachFrame(block, (at) => {
