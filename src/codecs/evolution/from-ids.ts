@@ -1,4 +1,5 @@
 import { show } from '../../platform/errors.js';
+import { getOrInsert } from '../../platform/maps.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
 import type { PlacedDefinition } from '../schema-history/placed-definition.js';
@@ -113,8 +114,7 @@ class Converters {
   #recordAt(record: RecordShape, owner: Position): Convert {
     const known = this.#records.get(owner) ?? new Map<RecordShape, Convert>();
     this.#records.set(owner, known);
-    if (!known.has(record)) known.set(record, this.#record(record, owner));
-    return known.get(record)!;
+    return getOrInsert(known, record, () => this.#record(record, owner));
   }
 
   #record(record: RecordShape, owner: Position): Convert {

@@ -1,3 +1,4 @@
+import { groupBy } from '../../platform/maps.js';
 import { getOwn, isPlainObject } from '../values/plain-data.js';
 import { plainToJson } from '../values/plain-json.js';
 
@@ -54,14 +55,4 @@ function hasId(item: unknown): boolean {
 /** Items that are no objects, such as lists in a list, all have the same. */
 function identifyingText(item: unknown): string {
   return isPlainObject(item) ? plainToJson(getOwn(item, 'id') ?? Object.values(item)[0] ?? null) : '';
-}
-
-function groupBy(indexes: Iterable<number>, keyOf: (index: number) => string): ReadonlyMap<string, readonly number[]> {
-  const groups = new Map<string, number[]>();
-  for (const index of indexes) {
-    const key = keyOf(index);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key)!.push(index);
-  }
-  return groups;
 }

@@ -1,4 +1,5 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { getOrInsert } from '../../platform/maps.js';
 import type { FieldShape, Shape } from '../shapes/shape.js';
 import { matchesShape } from '../shapes/union-branch.js';
 import { copyPlain } from '../values/plain-data.js';
@@ -17,9 +18,7 @@ const known = new WeakMap<Shape, ReadonlyMap<string, Notes>>();
  * @throws `DefinitionInvalid` for the options of a nested field, which `table` and `event` leave unchecked
  */
 export function notesOf(row: Shape, what: string): ReadonlyMap<string, Notes> {
-  let notes = known.get(row);
-  if (notes === undefined) known.set(row, (notes = collectNotes(row, what)));
-  return notes;
+  return getOrInsert(known, row, () => collectNotes(row, what));
 }
 
 export function defaultText({ fallback }: Notes): string | undefined {

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../platform/maps.js';
 import { dereference, namedShapes, type NamedShapes } from '../shapes/named-shapes.js';
 import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';
 
@@ -57,7 +58,7 @@ export class Position {
     const byName = new Map<string, FieldShape[]>();
     for (const record of this.#records) {
       if (this.ownerOf(record) !== this) continue;
-      for (const field of record.fields) byName.set(field.name, [...(byName.get(field.name) ?? []), field]);
+      for (const field of record.fields) getOrInsert(byName, field.name, () => []).push(field);
     }
     this.#fields = new Map(Array.from(byName, ([name, all]) => [name, new Position(this, all, this.names)]));
     return this.#fields;

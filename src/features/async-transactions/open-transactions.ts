@@ -2,6 +2,7 @@ import type { Log } from '../../log/log.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { onAbort, type Abort } from '../../platform/abort.js';
 import { MemoirError, show } from '../../platform/errors.js';
+import { getOrInsert } from '../../platform/maps.js';
 import { OffsetHeap } from '../../platform/offset-heap.js';
 import type { Retention, TransactionPin } from '../../projections/history/retention.js';
 import type { AsyncOptions } from './async-options.js';
@@ -36,8 +37,7 @@ export class OpenTransactions implements Listener {
     const { retention, feed, log } = this.#parts;
     const offset = Math.min(tx.offset, log.head);
     const entry = { tx, offset, label, pin: retention.pinTransaction(offset, label) };
-    if (!this.#byLimit.has(limit)) this.#byLimit.set(limit, new OffsetHeap());
-    this.#byLimit.get(limit)!.add(entry);
+    getOrInsert(this.#byLimit, limit, () => new OffsetHeap()).add(entry);
     this.#stopListening ??= feed.add(this);
     const ignoreSignal = onAbort(signal, () => void tx.fail(abortedError(signal!)));
     return () => {

@@ -2,6 +2,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { isSameLog } from '../../log/lineage.js';
 import type { Log } from '../../log/log.js';
+import { getOrInsert } from '../../platform/maps.js';
 import type { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { ViewFactory } from '../../projections/views/view-factory.js';
 import type { NewerEffects } from './missed-events.js';
@@ -78,9 +79,7 @@ export class OutboxReader implements Listener {
 
   queueOf(effect: string): DeliveryQueue {
     const { queues } = this.#current;
-    let queue = queues.get(effect);
-    if (queue === undefined) queues.set(effect, (queue = new DeliveryQueue()));
-    return queue;
+    return getOrInsert(queues, effect, () => new DeliveryQueue());
   }
 
   delivery(key: string): DeliveryRow | undefined {
@@ -135,8 +134,7 @@ export class OutboxReader implements Listener {
     const effects = this.read(EFFECTS_TABLE, (rows) => [...(rows.scan() as Iterable<EffectRow>)]);
     this.read(DELIVERIES_TABLE, (rows) => {
       for (const row of rows.scan('inOrder') as Iterable<DeliveryRow>) {
-        let queue = queues.get(row.effect);
-        if (queue === undefined) queues.set(row.effect, (queue = new DeliveryQueue()));
+        const queue = getOrInsert(queues, row.effect, () => new DeliveryQueue());
         queue.put(row, this.#isLeft(row));
       }
     });

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../platform/maps.js';
 import type { EventDefinition } from '../events/event.js';
 import type { AnyBatch, AnyChange, AnyEvent } from '../../log/batch.js';
 import { platform } from '../../platform/platform.js';
@@ -25,7 +26,7 @@ export class Outbox {
     this.effects = effects;
     this.events = events;
     for (const { name, handlers } of effects)
-      for (const type of handlers.keys()) this.#byType.set(type, [...(this.#byType.get(type) ?? []), name]);
+      for (const type of handlers.keys()) getOrInsert(this.#byType, type, () => []).push(name);
   }
 
   /** Stores what is due for the events of a transaction. Returns the given changes, followed by those of its tables. */

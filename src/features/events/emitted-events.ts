@@ -9,6 +9,7 @@ import { handOutEvent } from '../../log/hand-out.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import { messageOf } from '../../platform/error-message.js';
 import { checkOptions, MemoirError, show, type ErrorFields } from '../../platform/errors.js';
+import { getOrInsert } from '../../platform/maps.js';
 import { checkStack, isStackFull } from '../../platform/stack-guard.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { batchTooLarge, type WriteContext } from '../../txn/writes/write-context.js';
@@ -56,8 +57,7 @@ export class EmittedEvents {
       const event = this.list[this.#indexed]!;
       if (event.stream === undefined) continue;
       this.#byStream ??= new Map();
-      if (!this.#byStream.has(event.stream)) this.#byStream.set(event.stream, []);
-      this.#byStream.get(event.stream)!.push(streamEvent(batch, event));
+      getOrInsert(this.#byStream, event.stream, () => []).push(streamEvent(batch, event));
     }
     return this.#byStream?.get(stream) ?? [];
   }

@@ -1,4 +1,5 @@
 import type { AnyStreamEvent } from '../../log/event-stream-types.js';
+import { getOrInsert } from '../../platform/maps.js';
 import { streamEvent } from './event-stream.js';
 import type { Committer } from '../../txn/commit/committer.js';
 
@@ -28,8 +29,7 @@ export class PendingEvents {
       const { batch } = index.newest;
       for (const event of batch.events) {
         if (event.stream === undefined) continue;
-        if (!index.byStream.has(event.stream)) index.byStream.set(event.stream, []);
-        index.byStream.get(event.stream)!.push(streamEvent(batch, event));
+        getOrInsert(index.byStream, event.stream, () => []).push(streamEvent(batch, event));
       }
     }
     return index.byStream.get(stream) ?? [];

@@ -8,6 +8,7 @@ import { joinFields } from '../../codecs/shapes/join-fields.js';
 import { shapeToJson } from '../../codecs/shapes/shape-json.js';
 import type { FieldShape, RecordShape, Shape } from '../../codecs/shapes/shape.js';
 import type { Codec } from '../../codecs/values/codec.js';
+import { groupBy } from '../../platform/maps.js';
 import { event } from './event.js';
 import type { CodecEvents } from '../../codecs/definitions/event-types.js';
 import { plainTable } from '../../codecs/definitions/table.js';
@@ -138,13 +139,7 @@ function stepsOf({ version, dropped }: RowSchema & Dropped): Readonly<Record<num
 
 /** Groups the schemas of each name, in their order. */
 function byName<T extends RowSchema>(all: readonly T[]): readonly (readonly [T, ...T[]])[] {
-  const groups = new Map<string, [T, ...T[]]>();
-  for (const one of all) {
-    const group = groups.get(one.name);
-    if (group === undefined) groups.set(one.name, [one]);
-    else group.push(one);
-  }
-  return [...groups.values()];
+  return [...groupBy(all, ({ name }) => name).values()] as [T, ...T[]][];
 }
 
 function joinTables(all: readonly [TableSchema, ...TableSchema[]]): TableSchema {

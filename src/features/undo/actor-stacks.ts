@@ -1,5 +1,6 @@
 import type { AnyBatch } from '../../log/batch.js';
 import type { RetainedLog } from '../../log/retained-log.js';
+import { getOrInsert } from '../../platform/maps.js';
 import { SESSION_TABLES } from '../../protocol/session-table-names.js';
 import type { Committer } from '../../txn/commit/committer.js';
 
@@ -97,8 +98,7 @@ export class ActorStacks {
     const owner = typeof undoes === 'number' ? this.#remove(undoes) : undefined;
     if (typeof actor !== 'string' || (events.length === 0 && changes.every(({ table }) => SESSION_TABLES.has(table))))
       return;
-    let stacks = this.#byActor.get(actor);
-    if (stacks === undefined) this.#byActor.set(actor, (stacks = { undo: [], redo: [] }));
+    const stacks = getOrInsert(this.#byActor, actor, () => ({ undo: [], redo: [] }));
     const isOwn = owner?.actor === actor;
     const stack = isOwn ? stacks[owner.other] : stacks.undo;
     stack.push(offset);

@@ -3,6 +3,7 @@ import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import { rowId } from '../../log/streams/net-changes.js';
+import { getOrInsert } from '../../platform/maps.js';
 import { SYNC } from '../../platform/pacer.js';
 import { runStepsNow } from '../../platform/steps.js';
 import type { Retention } from '../../projections/history/retention.js';
@@ -40,8 +41,7 @@ export function deletedByExpiry<A extends MissingRow>(parts: DeletionParts, miss
     const id = rowId(table.name, key);
     const batch = deletions?.get(id) ?? deletionOf(parts, table, key);
     if (batch === undefined) return false;
-    if (!expired.has(batch.offset)) expired.set(batch.offset, expiredInOrAfter(related, batch));
-    return expired.get(batch.offset)!.has(id);
+    return getOrInsert(expired, batch.offset, () => expiredInOrAfter(related, batch)).has(id);
   };
   return new Set(rows.filter(hasExpired));
 }

@@ -1,4 +1,5 @@
 import { MemoirError } from '../../../platform/errors.js';
+import { getOrInsert } from '../../../platform/maps.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { RESERVED_PREFIX } from '../../../txn/metadata/reserved-sequences.js';
 
@@ -89,8 +90,7 @@ function rangesIn(sequences: ReadonlyMap<string, number>): ReadonlyMap<string, r
   for (const [name, to] of sequences) {
     const [, from, projection] = RANGE.exec(name) ?? [];
     if (projection === undefined) continue;
-    if (!ranges.has(projection)) ranges.set(projection, []);
-    ranges.get(projection)!.push({ from: Number(from), to });
+    getOrInsert(ranges, projection, () => []).push({ from: Number(from), to });
   }
   // Of those that overlap, the one that ends last is found.
   for (const list of ranges.values()) list.sort((a, b) => b.to - a.to);

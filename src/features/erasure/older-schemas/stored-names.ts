@@ -9,6 +9,7 @@ import type { PlacedDefinition } from '../../../codecs/schema-history/placed-def
 import { allPositions } from '../../../codecs/schema-history/position.js';
 import { findIdentity } from '../../../codecs/schema-history/schema-history.js';
 import type { TableSchema } from '../../../codecs/schema/store-schema.js';
+import { getOrInsert } from '../../../platform/maps.js';
 import { sharesName, withoutValues } from './dropped-values.js';
 import { fixedTextsOf, type FixedTexts } from '../texts/fixed-texts.js';
 import { inlineName, splitInline } from './inline-values.js';
@@ -78,8 +79,7 @@ export function storedNames(mapping: SchemaMapping): StoredNames {
     isDroppedAs: (stored, table) => isDroppedAs(mapping, stored, table),
     event(type, version = mapping.written.events?.find(({ name }) => name === type)?.version ?? 1) {
       const key = `${version} ${type}`;
-      if (!events.has(key)) events.set(key, storedEventType(mapping, type, version));
-      return events.get(key)!;
+      return getOrInsert(events, key, () => storedEventType(mapping, type, version));
     },
   };
 }

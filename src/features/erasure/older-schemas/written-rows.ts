@@ -7,6 +7,7 @@ import { getOwn } from '../../../codecs/values/plain-data.js';
 import type { LogEntry, WrittenSchema } from '../../../log/byte-log.js';
 import { BatchDecoder } from '../../../log/format/batch-coder.js';
 import { codecOf, schemaInNotes } from '../../../log/format/schema-notes.js';
+import { getOrInsert } from '../../../platform/maps.js';
 import { fixedTextsOf } from '../texts/fixed-texts.js';
 import { withInline } from './inline-values.js';
 import { isDroppedAs, storedFields } from './stored-names.js';
@@ -31,8 +32,7 @@ type ReadRows = (body: Uint8Array) => readonly WrittenRow[];
 export function writtenRowFinder(table: string, codec: ByteCodec, today: CurrentSchema) {
   const readers = new Map<string, ReadRows>();
   return ({ body, schema }: LogEntry): readonly WrittenRow[] => {
-    if (!readers.has(schema.fingerprint)) readers.set(schema.fingerprint, readerOf(schema, table, codec, today));
-    return readers.get(schema.fingerprint)!(body);
+    return getOrInsert(readers, schema.fingerprint, () => readerOf(schema, table, codec, today))(body);
   };
 }
 

@@ -1,5 +1,6 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
+import { groupBy } from '../../../platform/maps.js';
 import type { Engine } from '../../../projections/tables/engine.js';
 import { referencedKey, type References, type TableReference } from '../../references/references.js';
 import { EVERYTHING, rowSearch } from '../texts/byte-search.js';
@@ -73,7 +74,7 @@ export class Referrers {
         this.#findRanges(batch, ids);
         const all = this.#referrersIn(batch);
         const wanted = all.filter(({ target }) => ids.has(target));
-        const deleted = wanted.some(isCascade) ? byTarget(all.filter(isCascade)) : undefined;
+        const deleted = wanted.some(isCascade) ? groupBy(all.filter(isCascade), ({ target }) => target) : undefined;
         for (const one of wanted) found.push([one, isCascade(one) ? withDescendants(one, deleted!) : []]);
       };
       const search = rowSearch(level.map(({ table, key }) => ({ table: tables.get(table)!, key })));
@@ -157,15 +158,6 @@ function targetOf(reference: TableReference, row: Row | undefined): string | und
 
 function isCascade({ isDeleted, reference }: Referrer): boolean {
   return isDeleted && reference.onDelete === 'cascade';
-}
-
-function byTarget(referrers: readonly Referrer[]): Map<string, Referrer[]> {
-  const groups = new Map<string, Referrer[]>();
-  for (const one of referrers) {
-    if (!groups.has(one.target)) groups.set(one.target, []);
-    groups.get(one.target)!.push(one);
-  }
-  return groups;
 }
 
 /**

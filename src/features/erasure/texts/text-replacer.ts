@@ -1,4 +1,5 @@
 import { isPlainObject, setOwn } from '../../../codecs/values/plain-data.js';
+import { getOrInsert } from '../../../platform/maps.js';
 import type { OldText } from '../targets/erasure-plan.js';
 import { WITHOUT_CODEC, type FixedTexts } from './fixed-texts.js';
 import { foldCase } from './letter-case.js';
@@ -25,10 +26,7 @@ export class TextReplacer {
   readonly #spared = new Map<string, Map<string, SparedValues>>();
 
   constructor(texts: readonly Replacement[], spared: readonly string[] = []) {
-    for (const text of texts) {
-      const folded = foldCase(text.old);
-      this.#texts.set(folded, [...(this.#texts.get(folded) ?? []), text]);
-    }
+    for (const text of texts) getOrInsert(this.#texts, foldCase(text.old), () => []).push(text);
     this.#find = textFinder([...this.#texts.keys()]);
     for (const value of spared.map(foldCase)) for (const match of this.#find(value)) this.#spare(value, match);
   }

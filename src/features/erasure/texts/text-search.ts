@@ -1,4 +1,5 @@
 import { binarySearch } from '../../../platform/binary-search.js';
+import { getOrInsert } from '../../../platform/maps.js';
 
 export interface Match {
   readonly at: number;
@@ -48,10 +49,8 @@ export function finderByWord(texts: readonly string[]): FindTexts {
   for (const found of texts.toSorted()) {
     const [word] = wordsIn(found);
     if (word === undefined) continue;
-    const groups = byWord.get(word[0]) ?? new Map<number, string[]>();
-    const group = groups.get(word.index) ?? [];
-    group.push(found);
-    byWord.set(word[0], groups.set(word.index, group));
+    const groups = getOrInsert(byWord, word[0], () => new Map());
+    getOrInsert(groups, word.index, () => []).push(found);
   }
   return (text) => {
     const matches: Match[] = [];

@@ -1,6 +1,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../../codecs/keys/key.js';
 import type { AnyChange } from '../../../log/batch.js';
+import { getOrInsert } from '../../../platform/maps.js';
 import type { TableIndex } from '../../indexes/table-index.js';
 import { compareIntervals, IntervalTree, type IntervalEntry } from './interval-tree.js';
 import type { Read } from '../read-set.js';
@@ -18,10 +19,8 @@ export class ReadRanges<O> {
 
   add({ index, interval }: Read, reader: O): ReadRange<O> {
     const { table } = index.place;
-    let trees = this.#trees.get(table);
-    if (trees === undefined) this.#trees.set(table, (trees = new Map()));
-    let tree = trees.get(index);
-    if (tree === undefined) trees.set(index, (tree = new IntervalTree()));
+    const trees = getOrInsert(this.#trees, table, () => new Map());
+    const tree = getOrInsert(trees, index, () => new IntervalTree());
     return { tree, entry: tree.add(interval, reader) };
   }
 
