@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { UnknownTable } from '../../codecs/evolution/unknown-table.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
-import { skippedBeside } from '../../log/format/event-coder.js';
+import { omittedFrom } from '../../log/format/event-coder.js';
 import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
 import { hashedSequences, isHashedSequence } from '../../log/format/dependency-sequences.js';
@@ -177,7 +177,7 @@ export class StoredMetadata extends StoreMetadata {
 
   #applyEvents(events: AnyBatch['events']): void {
     for (const { stream, position } of events) if (stream !== undefined) this.#advanceStream(stream, position!);
-    for (const { stream, position } of skippedBeside(events) ?? []) this.#advanceStream(stream, position);
+    for (const { stream, position } of omittedFrom(events)?.skipped ?? []) this.#advanceStream(stream, position);
   }
 
   /** Records that a stream has an event at a position. */

@@ -2,7 +2,7 @@ import { findIdentity } from '../../codecs/schema-history/schema-history.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { BatchToUndo } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { unknownTypesBeside } from '../../log/format/event-coder.js';
+import { omittedFrom } from '../../log/format/event-coder.js';
 import { handOutBatch } from '../../log/hand-out.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
@@ -114,7 +114,7 @@ function readBatch({ retained, committer, metadata }: UndoParts, offset: number)
 
 /** `compensate` cannot make up for events that it does not get. */
 function refuseUnknownEvents({ settings }: UndoParts, { offset, events }: AnyBatch): void {
-  for (const id of unknownTypesBeside(events)) {
+  for (const id of omittedFrom(events)?.typeIds ?? []) {
     const type = findIdentity(settings.releases?.of().history.events, id);
     if (type?.dropped !== undefined) continue;
     const event = type?.name ?? id;

@@ -5,6 +5,7 @@ import { ValueError } from '../../codecs/bytes/value-error.js';
 import type { EventDataReader } from '../../codecs/evolution/schema-readers.js';
 import { avroName } from '../../codecs/shapes/avro-names.js';
 import { eventNamespace, type RowSchema } from '../../codecs/schema/store-schema.js';
+import { getOrInsert } from '../../platform/maps.js';
 import type { AnyEvent } from '../batch.js';
 import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
 
@@ -20,18 +21,19 @@ export interface UnknownEventSink {
   skipEvent(event: SkippedEvent): void;
 }
 
-/** By the events of a decoded batch, which its copies share. */
-const skipped = new WeakMap<readonly AnyEvent[], SkippedEvent[]>();
-
-export function skippedBeside(events: readonly AnyEvent[]): readonly SkippedEvent[] | undefined {
-  return skipped.get(events);
+/** What a decoded batch lacks of its stored events. */
+export interface OmittedEvents {
+  /** Those that are in a stream. */
+  readonly skipped: SkippedEvent[];
+  /** The ids of the types of all, unless they are dropped. */
+  readonly typeIds: Set<string>;
 }
 
-const unknownTypes = new WeakMap<readonly AnyEvent[], Set<string>>();
+/** By the events of a decoded batch, which its copies share. */
+const omissions = new WeakMap<readonly AnyEvent[], OmittedEvents>();
 
-/** The ids of the types of the events that a decoded batch lacks, in a stream or not, unless they are dropped. */
-export function unknownTypesBeside(events: readonly AnyEvent[]): Iterable<string> {
-  return unknownTypes.get(events) ?? [];
+export function omittedFrom(events: readonly AnyEvent[]): OmittedEvents | undefined {
+  return omissions.get(events);
 }
 
 /**
@@ -118,15 +120,16 @@ export class EventDecoder {
     const position = isInStream ? from.long() : undefined;
     if (position !== undefined && position < 1)
       throw new ValueError('Damaged', `has an event at position ${position} of a stream, before byte ${from.at}`);
-    if (unknownId !== undefined)
-      unknownTypes.set(events, (unknownTypes.get(events) ?? new Set<string>()).add(unknownId));
     if (type !== undefined) events.push({ type, data, stream, position });
-    else if (stream !== undefined) this.#skip({ stream, position: position!, id: unknownId }, events);
+    else this.#omit(events, unknownId, stream, position);
   }
 
-  #skip(event: SkippedEvent, events: readonly AnyEvent[]): void {
-    if (!skipped.has(events)) skipped.set(events, []);
-    skipped.get(events)!.push(event);
+  #omit(events: readonly AnyEvent[], id: string | undefined, stream?: string, position?: number): void {
+    const { skipped, typeIds } = getOrInsert(omissions, events, () => ({ skipped: [], typeIds: new Set<string>() }));
+    if (id !== undefined) typeIds.add(id);
+    if (stream === undefined) return;
+    const event = { stream, position: position!, id };
+    skipped.push(event);
     this.#unknown?.skipEvent(event);
   }
 }
