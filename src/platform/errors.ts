@@ -137,6 +137,11 @@ export function invalidDefinition(path: string, message: string): MemoirError {
   return new MemoirError('DefinitionInvalid', `${path}: ${message}`, { path });
 }
 
+/** The error for data that only a newer release can use. `reason` is the fact in `message`, without its advice. */
+export function releaseTooOld(message: string, reason: string, fields: ErrorFields = {}): MemoirError {
+  return new MemoirError('SchemaIncompatible', message, { ...fields, reasons: [reason], reason: 'ReleaseTooOld' });
+}
+
 /**
  * Refuses the first option of a definition that is not known.
  *

@@ -1,4 +1,4 @@
-import { MemoirError } from '../../platform/errors.js';
+import { releaseTooOld } from '../../platform/errors.js';
 import type { Row } from '../definitions/index-definition.js';
 import { PlacedDefinition } from '../schema-history/placed-definition.js';
 import { findIdentity, nameOfId, numberedId } from '../schema-history/schema-history.js';
@@ -94,5 +94,5 @@ function converterOf(mapping: SchemaMapping, first: EventRow): Convert {
 function refuseNewer({ name, version }: CurrentRowSchema, stored: number): never {
   const reason = `event ${name}: was written by version ${stored}, which is newer than version ${version}`;
   const message = `this release is older than the data: ${reason}. Deploy a release with the newer \`migrate\` steps`;
-  throw new MemoirError('SchemaIncompatible', message, { reasons: [reason], reason: 'ReleaseTooOld', event: name });
+  throw releaseTooOld(message, reason, { event: name });
 }

@@ -1,4 +1,4 @@
-import { MemoirError } from '../../platform/errors.js';
+import { MemoirError, releaseTooOld } from '../../platform/errors.js';
 import type { RowSchema, StoreSchema, TableSchema } from '../schema/store-schema.js';
 import { shapeToJson } from '../shapes/shape-json.js';
 import type { Shape } from '../shapes/shape.js';
@@ -204,7 +204,7 @@ function refuseMerged(claims: ReadonlyMap<string, Claim<Identity>>, together: re
     if (other === undefined) continue;
     const reason = `${prefix}${other} and ${prefix}${name}: a newer release has merged them by an alias`;
     const message = `this release is older than the data, and defines both ${reason}. Deploy that release again`;
-    throw new MemoirError('SchemaIncompatible', message, { reasons: [reason], reason: 'ReleaseTooOld' });
+    throw releaseTooOld(message, reason);
   }
 }
 

@@ -1,4 +1,4 @@
-import { MemoirError } from '../../platform/errors.js';
+import { releaseTooOld } from '../../platform/errors.js';
 import type { StoreSchema } from '../schema/store-schema.js';
 import { addRelease, inferHistory, type RecordedRelease } from './add-release.js';
 import { rootIdentityOf } from './placed-definition.js';
@@ -102,7 +102,7 @@ export class Releases {
     const reason = changeOfMeaning(this.#place(this.#widest), next.#place(this.#widest));
     if (reason === undefined) return this.adopt(next);
     const message = `this process is older than the log: ${reason}. Restart it, with the newer release if you can`;
-    throw new MemoirError('SchemaIncompatible', message, { reasons: [reason], reason: 'ReleaseTooOld' });
+    throw releaseTooOld(message, reason);
   }
 
   /** The history with this release in it, and the ids of its names. */

@@ -1,6 +1,6 @@
 import type { Releases } from '../../codecs/schema-history/releases.js';
 import { findIdentity } from '../../codecs/schema-history/schema-history.js';
-import { MemoirError, show } from '../../platform/errors.js';
+import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
 import type { SkippedEvents } from '../encoding/skipped-events.js';
 
 export interface SkippedCheckSettings {
@@ -26,12 +26,7 @@ export function skippedCheck({ releases, skippedEvents, onError }: SkippedCheckS
         const message =
           `${reason}: it is older than the type, and cannot decide without them. Send the command to the newer ` +
           'release; to ignore such events for good, name the type in `drop`';
-        throw new MemoirError('SchemaIncompatible', message, {
-          stream,
-          event,
-          reasons: [reason],
-          reason: 'ReleaseTooOld',
-        });
+        throw releaseTooOld(message, reason, { stream, event });
       }
       reported.add(event);
       const advice = 'Define it, give its name as an alias, or name it in `drop`';

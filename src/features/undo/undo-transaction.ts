@@ -5,7 +5,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
 import { handOutBatch } from '../../log/hand-out.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
-import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { checkOptions, MemoirError, releaseTooOld, show } from '../../platform/errors.js';
 import { SYNC } from '../../platform/pacer.js';
 import { runStepsNow } from '../../platform/steps.js';
 import { SESSION_TABLES } from '../../protocol/session-table-names.js';
@@ -120,7 +120,7 @@ function refuseUnknownEvents({ settings }: UndoParts, { offset, events }: AnyBat
     const event = type?.name ?? id;
     const reason = `batch ${offset} emitted ${event}, which this release does not define`;
     const message = `${reason}: undo it with a release that does, or name the type in \`drop\``;
-    throw new MemoirError('SchemaIncompatible', message, { offset, event, reasons: [reason], reason: 'ReleaseTooOld' });
+    throw releaseTooOld(message, reason, { offset, event });
   }
 }
 

@@ -12,7 +12,7 @@ import { withoutHiddenTexts } from '../texts/hidden-texts.js';
 import type { RowPatches } from '../targets/row-patches.js';
 import { TextReplacer } from '../texts/text-replacer.js';
 import type { EventOrigin } from '../../../codecs/evolution/migration-steps.js';
-import { MemoirError } from '../../../platform/errors.js';
+import { releaseTooOld, type MemoirError } from '../../../platform/errors.js';
 import type { StoredEventType } from '../older-schemas/stored-names.js';
 
 /** The batch that data come from. */
@@ -158,5 +158,5 @@ export class DataScrubber {
 function foreignStepsError(event: string, offset: number): MemoirError {
   const reason = `event ${event}: this release is older than its migration steps, and cannot try them`;
   const message = `${reason}. Nothing was erased. Erase with the newer release`;
-  return new MemoirError('SchemaIncompatible', message, { event, offset, reasons: [reason], reason: 'ReleaseTooOld' });
+  return releaseTooOld(message, reason, { event, offset });
 }
