@@ -12,6 +12,13 @@ export type Operator = (typeof OPERATORS)[number];
 
 const RANGES = { '<': 'lt', '<=': 'lte', '>': 'gt', '>=': 'gte' } as const;
 
+const BY_UTF16: Readonly<Record<keyof typeof RANGES, (a: string, b: string) => boolean>> = {
+  '<': (a, b) => a < b,
+  '<=': (a, b) => a <= b,
+  '>': (a, b) => a > b,
+  '>=': (a, b) => a >= b,
+};
+
 /** The value in a comparison. */
 export interface Given {
   readonly text: string;
@@ -76,8 +83,7 @@ function textComparison(path: Path, operator: '=' | keyof typeof RANGES, text: s
   if (operator === '=') return { kind: 'in', path, values: [text] };
   if (!/[\ud800-\uffff]/.test(text)) return { kind: RANGES[operator], path, value: text };
   // This grammar orders text by UTF-16 unit, and queries by code point. The two differ only from U+D800 on.
-  const test = (value: unknown): boolean =>
-    typeof value === 'string' && (value === text ? operator.endsWith('=') : value < text === operator.startsWith('<'));
+  const test = (value: unknown): boolean => typeof value === 'string' && BY_UTF16[operator](value, text);
   return onValue(compilePath(path), { kind: 'custom', test });
 }
 

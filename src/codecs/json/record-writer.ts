@@ -16,8 +16,10 @@ export interface JsonField {
 type WriteRecord = (value: Readonly<Record<string, unknown>>, to: ByteWriter) => void;
 
 export const COMMA = 0x2c;
-export const [LIST, LIST_END] = [0x5b, 0x5d] as const;
-export const [OBJECT, OBJECT_END] = [0x7b, 0x7d] as const;
+export const LIST = 0x5b;
+export const LIST_END = 0x5d;
+export const OBJECT = 0x7b;
+export const OBJECT_END = 0x7d;
 
 /** Compiles the writer of objects with these fields, which it writes in their order. */
 export function recordWriter(fields: readonly JsonField[]): WriteRecord {

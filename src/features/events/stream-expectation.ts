@@ -23,7 +23,7 @@ export function checkStreamPosition(stream: string, is: unknown, head: number, s
   if (!isPosition && is !== 'absent' && is !== 'exists')
     throw new MemoirError('OptionInvalid', `is must be 'absent', 'exists' or a position from 0, got ${show(is)}`);
   const exists = head >= start;
-  if (isPosition ? is === head : exists === (is === 'exists')) return;
+  if (is === head || is === (exists ? 'exists' : 'absent')) return;
   const state = exists || head === 0 ? 'is' : 'was deleted';
   throw new MemoirError(
     'Conflict',

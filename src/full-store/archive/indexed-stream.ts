@@ -74,8 +74,9 @@ export class IndexedStream implements ArchivedStream {
       const event = direction > 0 ? found.events.find(isReached) : found.events.findLast(isReached);
       nearest = event ?? nearest;
       if (event?.position === position) break;
-      const isBefore = (event === undefined) === direction < 0;
-      [low, high] = isBefore ? [low, index] : [index + 1, high];
+      const isBefore = direction > 0 ? event !== undefined : event === undefined;
+      if (isBefore) high = index;
+      else low = index + 1;
       guess = isBefore ? index - 1 : index + 1;
     }
     return nearest;

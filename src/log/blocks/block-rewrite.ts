@@ -152,7 +152,9 @@ export class BlockRewrite implements LogRewrite {
   /** Also returns the parts of all large values that remain. @throws (rejects) `UnseenSnapshot` */
   async #replaceSnapshots(tx: BlockTransaction): Promise<RewrittenFiles & { readonly used: readonly string[] }> {
     const { values, shelf } = this.#parts.log;
-    const [used, rewritten, removed] = [[], [], []] as [string[], string[], string[]];
+    const used: string[] = [];
+    const rewritten: string[] = [];
+    const removed: string[] = [];
     for (const stored of await tx.list(NAMES)) {
       const name = stored.slice(NAMES.length);
       const before = await values.describe(name, tx);

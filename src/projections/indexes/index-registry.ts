@@ -69,7 +69,8 @@ export class IndexRegistry {
 
   /** The indexes whose entries change when a slot is written. */
   changedBy(slot: number, before: Row | undefined, after: Row | undefined): readonly MaintainedIndex[] {
-    if ((before === undefined) !== (after === undefined)) return this.#maintained;
+    const isInsertOrDelete = before === undefined ? after !== undefined : after === undefined;
+    if (isInsertOrDelete) return this.#maintained;
     let changed = this.#emptyList;
     for (const index of this.#maintained) if (index.needsUpdate(slot, before, after)) changed = changed.with(index);
     return (this.#lastUpdated = changed.indexes);

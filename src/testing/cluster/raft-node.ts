@@ -242,7 +242,7 @@ export class RaftNode {
       // Raft commits by majority only entries of the current term; earlier entries are committed with them.
       if (this.#termAt(index) !== this.term) return;
       const count = [...this.#followers.values()].filter(({ match }) => match >= index).length;
-      const isAgreed = this.#isMajority(count + Number(own >= index)) || this.#parts.broken === 'commits alone';
+      const isAgreed = this.#isMajority(own >= index ? count + 1 : count) || this.#parts.broken === 'commits alone';
       if (isAgreed) return this.#commitTo(index);
     }
   }

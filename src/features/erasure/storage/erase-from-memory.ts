@@ -7,6 +7,8 @@ import type { ErasureParts } from '../erasure-parts.js';
 import type { ErasurePlan, StoreErasure } from '../targets/erasure-plan.js';
 import { Scrubber } from '../scrubbing/scrubber.js';
 
+const ROWS_ADDED = { insert: 1, update: 0, delete: -1 } as const;
+
 /** One erasure that does what the scrubbers do, in their order. */
 export function erasureOf(scrubbers: readonly Scrubber[]): StoreErasure {
   return {
@@ -69,7 +71,7 @@ function refuseMissedErasure({ engine, log }: ErasureParts, batch: AnyBatch): vo
   if (erases === undefined) return;
   for (const [name, rows] of Object.entries({ ...erases.others, [erases.table]: erases.rows })) {
     const changes = batch.changes.filter(({ table }) => table === name);
-    const added = changes.reduce((sum, { kind }) => sum + Number(kind === 'insert') - Number(kind === 'delete'), 0);
+    const added = changes.reduce((sum, { kind }) => sum + ROWS_ADDED[kind], 0);
     const table = engine.tables.get(name);
     if (rows === undefined || table === undefined || table.rowCountAt(Infinity) + added === rows) continue;
     const message =

@@ -175,7 +175,9 @@ export class OldTexts {
 
   *#versionsIn({ changes }: AnyBatch, isOwn: boolean): Generator<Row> {
     for (const { table, key, before, after } of changes) {
-      if (table !== this.#erased.table.name || (keyId(table, key) === this.#id) !== isOwn) continue;
+      if (table !== this.#erased.table.name) continue;
+      const isErasedRow = keyId(table, key) === this.#id;
+      if (isErasedRow !== isOwn) continue;
       if (before !== undefined) yield before;
       if (after !== undefined) yield after;
     }
