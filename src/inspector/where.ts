@@ -51,7 +51,7 @@ export function parseWhere(text: string, options: WhereOptions = {}): RowTest {
 function tokensOf(text: string): readonly Token[] {
   const tokens: Token[] = [];
   TOKEN.lastIndex = 0;
-  for (let found; (found = TOKEN.exec(text)) !== null;) {
+  for (let found = TOKEN.exec(text); found !== null; found = TOKEN.exec(text)) {
     const [, single, double, symbol, word, other] = found;
     if (other !== undefined) throw invalid(text, `${other} is not expected`);
     if (symbol !== undefined) tokens.push({ kind: 'symbol', text: symbol });

@@ -33,12 +33,19 @@ export class OffsetHeap<A extends { readonly offset: number }> {
   #place(item: A, free: number): void {
     const heap = this.#heap;
     let at = free;
-    for (let parent; at > 0 && heap[(parent = (at - 1) >> 1)]!.offset > item.offset; at = parent)
+    while (at > 0) {
+      const parent = (at - 1) >> 1;
+      if (heap[parent]!.offset <= item.offset) break;
       this.#put(heap[parent]!, at);
-    for (let child; at >= free && (child = 2 * at + 1) < heap.length; at = child) {
+      at = parent;
+    }
+    // An item that has moved up is already before its children.
+    while (at >= free && 2 * at + 1 < heap.length) {
+      let child = 2 * at + 1;
       if (child + 1 < heap.length && heap[child + 1]!.offset < heap[child]!.offset) child++;
       if (heap[child]!.offset >= item.offset) break;
       this.#put(heap[child]!, at);
+      at = child;
     }
     this.#put(item, at);
   }

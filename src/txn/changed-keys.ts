@@ -54,8 +54,11 @@ export class ChangedKeys {
     if (replacements !== this.#replacements || this.#keys > KEYS_MAX) this.#clear();
     this.#replacements = replacements;
     let skipped = after;
-    for (let size; (size = this.#unreadAfter(skipped, reads)) > 0;) skipped += size;
-    return skipped;
+    for (;;) {
+      const size = this.#unreadAfter(skipped, reads);
+      if (size === 0) return skipped;
+      skipped += size;
+    }
   }
 
   /** The size of the largest block after an offset that is known to have changed nothing that was read; or 0. */

@@ -77,10 +77,12 @@ function checkQuery(given: object, parts: ExpectationParts): void {
   if (offset < log.floor - 1) throw compactedError(log, offset + 1);
   if (offset === committer.head) return;
   const reads = trackReads(query as (view: never) => unknown);
-  for (let checked = offset; (checked = changedKeys.skip(checked, reads.reads)) < committer.head; checked++) {
+  let checked = changedKeys.skip(offset, reads.reads);
+  while (checked < committer.head) {
     const batch = committer.find(checked + 1) ?? log.at(checked + 1);
     const change = reads.firstConflict(batch);
     if (change !== undefined) throw queryConflict(change, batch, offset);
+    checked = changedKeys.skip(checked + 1, reads.reads);
   }
   parts.hooks.checkReads?.(reads.reads, offset);
 }

@@ -49,8 +49,10 @@ export class OpenTransactions implements Listener {
 
   deliver(): void {
     for (const [limit, entries] of this.#byLimit) {
-      for (let entry; (entry = entries.oldest) !== undefined && entry.pin.bytes() > limit; this.#remove(entry, limit))
+      for (let entry = entries.oldest; entry !== undefined && entry.pin.bytes() > limit; entry = entries.oldest) {
         entry.tx.fail(historyFull(entry, limit));
+        this.#remove(entry, limit);
+      }
     }
   }
 

@@ -126,8 +126,10 @@ export class LogFollower {
    */
   async #follow(): Promise<void> {
     try {
-      for (let rereadAt = -1; !this.#isOver(); rereadAt = this.parts.log.head)
-        await (this.#round = this.#followUntilMoved(rereadAt));
+      for (let rereadAt = -1; !this.#isOver(); rereadAt = this.parts.log.head) {
+        this.#round = this.#followUntilMoved(rereadAt);
+        await this.#round;
+      }
     } catch (error) {
       if (this.#isOver()) return;
       this.parts.settings.onError(error);

@@ -140,8 +140,11 @@ export class FileLog implements ByteLog, IndexableLog {
   async rewrite(change: LogChange): Promise<LogRewrite> {
     const { host, dir } = this.#settings;
     this.#assertUsable();
-    for (let ended: Promise<unknown> | undefined; ended !== this.#running;)
-      await Promise.allSettled([(ended = this.#running)]);
+    let awaited: Promise<unknown> | undefined;
+    while (awaited !== this.#running) {
+      awaited = this.#running;
+      await Promise.allSettled([awaited]);
+    }
     // The present segments do not grow while they are written again.
     this.#startsSegment = true;
     const segments = (): readonly Segment[] => this.#list.all;

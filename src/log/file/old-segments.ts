@@ -66,8 +66,10 @@ export class OldSegments {
 
   async compact(before: number): Promise<void> {
     const { host, dir } = this.#settings;
-    for (let oldest; (oldest = this.#list.oldestBefore(before)) !== undefined; this.#list.removeOldest())
+    for (let oldest = this.#list.oldestBefore(before); oldest !== undefined; oldest = this.#list.oldestBefore(before)) {
       this.#removed.add(oldest.name);
+      this.#list.removeOldest();
+    }
     try {
       const names = await removeObsolete(host.disk, dir, this.obsolete);
       for (const name of names) this.#removed.delete(name);

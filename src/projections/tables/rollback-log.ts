@@ -110,7 +110,11 @@ export class RollbackLog<T> {
 
   clear(): void {
     this.#popAll();
-    while (this.#kinds > 0) this.#tables[--this.#kinds] = this.#changed[this.#kinds] = undefined;
+    while (this.#kinds > 0) {
+      this.#kinds--;
+      this.#tables[this.#kinds] = undefined;
+      this.#changed[this.#kinds] = undefined;
+    }
     if (this.#befores.length <= CAPACITY_KEPT) return;
     this.#befores.length = this.#tables.length = this.#changed.length = 0;
     this.#numbers = new Float64Array(CAPACITY_MIN << WRITE_BITS);

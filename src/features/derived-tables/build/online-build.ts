@@ -171,13 +171,15 @@ export class OnlineBuild {
     const { turns, sliceMs } = this.#plan;
     let slice = sliceMs;
     let share = SHARE_CATCHING_UP;
-    for (let before = Infinity, left: number; (left = this.#backlog.left) > FINISH_MAX; before = left) {
+    let before = Infinity;
+    for (let left = this.#backlog.left; left > FINISH_MAX; left = this.#backlog.left) {
       // If writers are faster than this, longer slices are the only way to catch up. What is left shrinks by a quarter
       // each round, or soon fits into one slice.
       if (left > LEFT_WITHOUT_PROGRESS * before) slice *= SLICE_GROWTH;
       // A share below 1 gives others a single turn, which does not tell what a larger share would do: try 1 first.
       if (before < Infinity) share = Math.min((share * LEFT_PER_ROUND * before) / left, share < 1 ? 1 : SHARE_READING);
       await this.#runInSlices(this.#backlog.work(), share < 1 ? turns : this.#shared(share), slice);
+      before = left;
     }
   }
 

@@ -142,8 +142,12 @@ async function copyFile(disk: Disk, from: string, to: string): Promise<void> {
   try {
     const copy = await disk.open(to, 'create');
     try {
-      for (let at = 0, bytes; (bytes = await readRange(source, at, at + CHUNK_BYTES)).length > 0; at += bytes.length)
+      for (let at = 0; ;) {
+        const bytes = await readRange(source, at, at + CHUNK_BYTES);
+        if (bytes.length === 0) break;
         await writeAll(copy, bytes, at);
+        at += bytes.length;
+      }
       await copy.sync();
     } finally {
       await copy.close();

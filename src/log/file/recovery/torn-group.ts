@@ -26,12 +26,14 @@ interface Tail {
  */
 export function isOneAppend(tail: Tail, from: number, after: number): boolean {
   const limit = endOfEntries(tail);
-  for (let at = from, frame; (frame = findFrame(tail.bytes, at, after)) !== undefined; at = frame.end) {
+  for (let at = from; ;) {
+    const frame = findFrame(tail.bytes, at, after);
+    if (frame === undefined) return true;
     if (frame.end > limit) return false;
-    if (frame.at === at) continue;
-    if (!hasUnwrittenSector(tail, at, frame.at) || hasBlockEnd(tail, at, frame.at)) return false;
+    const hasGap = frame.at !== at;
+    if (hasGap && (!hasUnwrittenSector(tail, at, frame.at) || hasBlockEnd(tail, at, frame.at))) return false;
+    at = frame.end;
   }
-  return true;
 }
 
 /** Whether a range touches a sector that is as free space has left it, with or without a sync marker at its end. */

@@ -38,7 +38,10 @@ export async function correctTimes(
   }
   let last: EntryRef | undefined = start;
   let newest: CorrectedSegment | undefined;
-  for (const [, name] of segments) ({ last } = newest = await correctSegment(host, dir, to, name, last, latest));
+  for (const [, name] of segments) {
+    newest = await correctSegment(host, dir, to, name, last, latest);
+    last = newest.last;
+  }
   if (last !== undefined)
     await writeShutdownMarker(disk, to, { ...last, lineage: host.token(), isReset: segments.length === 0 });
   if (newest?.header.format === '1') {

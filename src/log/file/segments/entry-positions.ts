@@ -46,7 +46,9 @@ export function framesIn(bytes: Uint8Array, span: EntrySpan, sync: Uint8Array, f
   const frames: Frame[] = [];
   let at = 0;
   try {
-    for (let { offset } = span; offset <= last && (at = skipToFrame(bytes, at, sync)) < bytes.length; offset++) {
+    for (let { offset } = span; offset <= last; offset++) {
+      at = skipToFrame(bytes, at, sync);
+      if (at >= bytes.length) break;
       if (offset >= first) frames.push(frameOf(bytes, at, offset));
       at += frameLength(bytes, at, bytes.length);
     }

@@ -136,5 +136,7 @@ export async function* blocksOf(
   }: { readonly header: { readonly bytes: Uint8Array; readonly syncMarker: Uint8Array }; readonly size: number },
 ): AsyncGenerator<SegmentBlock, void, undefined> {
   const reader = new SegmentReader(file, header.syncMarker, header.bytes.length, size);
-  for (let block; (block = reader.next()) !== undefined || (await reader.fill());) if (block !== undefined) yield block;
+  do {
+    for (let block = reader.next(); block !== undefined; block = reader.next()) yield block;
+  } while (await reader.fill());
 }
