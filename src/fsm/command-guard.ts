@@ -46,12 +46,13 @@ export class CommandGuard {
     const fields = cause === undefined ? {} : { cause };
     // A command can return a stream, which its caller reads later.
     if (!this.isInCommand) return new MemoirError('OffsetCompacted', `the result of a command ${problem}`, fields);
-    return (this.#error ??= new MemoirError(
+    this.#error ??= new MemoirError(
       'EntryInvalid',
       `entry ${this.#index}: the command ${this.#name} ${problem}. The machine has halted: restore a snapshot that ` +
         'another node has taken after this entry. If all nodes have halted, deploy a handler that answers this entry ' +
         `without reading history. ${advice}`,
       { reason: 'NodeLocal', offset: this.#index, ...fields },
-    ));
+    );
+    return this.#error;
   }
 }

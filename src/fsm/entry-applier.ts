@@ -160,7 +160,8 @@ export class EntryApplier {
   }
 
   #hasSessions(): boolean {
-    return (this.#foundSessions ||= this.#parts.store.read((view) => SESSIONS in view));
+    this.#foundSessions ||= this.#parts.store.read((view) => SESSIONS in view);
+    return this.#foundSessions;
   }
 
   #run(command: DecodedCommand, info: EntryInfo): Answer<unknown> {

@@ -70,7 +70,8 @@ export class StoreReader<S extends Tables, E extends Events> extends CoreReader<
     // Also during the delivery of that batch, which is over before the caller continues.
     if (log.head >= offset) return;
     streams.checkOpen();
-    await (this.#waiters ??= new OffsetWaiters(log, feed)).wait(offset, options.signal);
+    this.#waiters ??= new OffsetWaiters(log, feed);
+    await this.#waiters.wait(offset, options.signal);
   }
 
   async asOfAsync(

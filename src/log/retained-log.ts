@@ -102,8 +102,9 @@ export class RetainedLog implements ReadOnlyLog {
 
   /** Reads batches from memory where it has them. */
   reader(pacer: Pacer): BatchReader {
-    if (pacer.isSync) return (this.#reader ??= new RetainedReader(this, pacer));
-    return new RetainedReader(this, pacer);
+    if (!pacer.isSync) return new RetainedReader(this, pacer);
+    this.#reader ??= new RetainedReader(this, pacer);
+    return this.#reader;
   }
 
   /** The offset of the last batch at or before a time; may be one below the floor. @throws `OffsetCompacted` */

@@ -32,7 +32,10 @@ export class DurationHistogram {
 
   stats(): DurationStats {
     let count = 0;
-    const buckets = DURATION_LIMITS.map((limit, i) => ({ limit, count: (count += this.#counts[i]!) }));
+    const buckets = DURATION_LIMITS.map((limit, i) => {
+      count += this.#counts[i]!;
+      return { limit, count };
+    });
     return { count: count + this.#counts.at(-1)!, seconds: this.#seconds, buckets };
   }
 }

@@ -84,7 +84,8 @@ function randomIds(): () => string {
       text = decoder.decode(digits);
       at = 0;
     }
-    return text.slice(at, (at += 32));
+    at += 32;
+    return text.slice(at - 32, at);
   };
 }
 

@@ -102,7 +102,10 @@ const proxies = new WeakMap<object, object>();
 /** Wraps a function in a proxy. Code may keep the proxy, so outside of a pure function it behaves like the original. */
 function proxyFor(original: object, traps: ProxyHandler<object>): object {
   let proxy = proxies.get(original);
-  if (proxy === undefined) proxies.set(original, (proxy = new Proxy(original, traps)));
+  if (proxy === undefined) {
+    proxy = new Proxy(original, traps);
+    proxies.set(original, proxy);
+  }
   return proxy;
 }
 

@@ -163,7 +163,8 @@ export class ValueTranslation {
     const { serverNames, ambiguous } = matchNames(client, server);
     if (ambiguous.length > 0) throw this.#parts.misfit([...this.#client.path, ambiguous[0]!]);
     const ofClient = new Map(Array.from(serverNames, ([name, ofServer]) => [ofServer, name]));
-    return (this.#names = { ofServer: serverNames, ofClient });
+    this.#names = { ofServer: serverNames, ofClient };
+    return this.#names;
   }
 
   /** @param name of a field of the client that the server has, too */
@@ -171,7 +172,8 @@ export class ValueTranslation {
     let field = this.#fields.get(name);
     if (field === undefined) {
       const server = fieldOf(this.#server, this.serverNameOf(name)!);
-      this.#fields.set(name, (field = new ValueTranslation(fieldOf(this.#client, name), server, this.#parts)));
+      field = new ValueTranslation(fieldOf(this.#client, name), server, this.#parts);
+      this.#fields.set(name, field);
     }
     return field;
   }
@@ -179,11 +181,8 @@ export class ValueTranslation {
   /** The values of maps. */
   #entry(): ValueTranslation {
     const itemOf = (shape: Shape): readonly Shape[] => (shape.kind === 'map' ? [shape.item] : []);
-    return (this.#entries ??= new ValueTranslation(
-      within(this.#client, itemOf),
-      within(this.#server, itemOf),
-      this.#parts,
-    ));
+    this.#entries ??= new ValueTranslation(within(this.#client, itemOf), within(this.#server, itemOf), this.#parts);
+    return this.#entries;
   }
 
   #misfit(): Error {

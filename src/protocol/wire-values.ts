@@ -83,7 +83,9 @@ function convertItems(items: readonly unknown[], limits: TraversalLimits): unkno
   let copy: unknown[] | undefined;
   for (let i = 0; i < items.length; i++) {
     const item = convert(items[i], limits);
-    if (item !== items[i]) (copy ??= [...items])[i] = item;
+    if (item === items[i]) continue;
+    copy ??= [...items];
+    copy[i] = item;
   }
   return copy ?? items;
 }
@@ -98,7 +100,9 @@ function convertFields(value: object, limits: TraversalLimits): unknown {
     count++;
     last = name;
     const field = convert(value[name], limits);
-    if (field !== value[name]) setOwn((copy ??= { ...value }), name, field);
+    if (field === value[name]) continue;
+    copy ??= { ...value };
+    setOwn(copy, name, field);
   }
   const fields = copy ?? value;
   return count === 1 && last.startsWith('$') ? { [`$${last}`]: fields[last] } : fields;

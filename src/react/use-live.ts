@@ -72,9 +72,11 @@ function serverSnapshot(source: LiveSource, snapshots: ResultSnapshots, { suspen
   if (initial === undefined && (suspend === true || !source.isSynced)) return snapshots.get;
   const withoutRows = (value: unknown): unknown => (Array.isArray(value) ? [] : value);
   let result: Synced<unknown> | undefined;
-  return (): Synced<unknown> =>
-    (result ??= {
+  return (): Synced<unknown> => {
+    result ??= {
       value: initial === undefined ? withoutRows(snapshots.get().value) : initial,
       isLoading: source.isSynced,
-    });
+    };
+    return result;
+  };
 }

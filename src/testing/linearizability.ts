@@ -242,9 +242,15 @@ class VisitedStates<S> {
 
   isNew(key: string, open: bigint, state: S): boolean {
     let all = this.#states.get(key);
-    if (all === undefined) this.#states.set(key, (all = []));
+    if (all === undefined) {
+      all = [];
+      this.#states.set(key, all);
+    }
     let found = all.find((one) => equalPlain(one.state, state));
-    if (found === undefined) all.push((found = { state, open: [] }));
+    if (found === undefined) {
+      found = { state, open: [] };
+      all.push(found);
+    }
     if (found.open.some((less) => (less & open) === less)) return false;
     if (++this.#count > STEPS_MAX) throw new Error(`undecided after ${STEPS_MAX} steps: check a shorter history`);
     found.open.push(open);

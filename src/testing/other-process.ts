@@ -22,7 +22,8 @@ const SCRIPT = `
   let text = '';
   for await (const piece of process.stdin) text += piece;
   const machine = create();
-  const [answers, hashes] = [[], []];
+  const answers = [];
+  const hashes = [];
   for (const [index, term, data] of JSON.parse(text)) {
     answers.push(machine.apply({ index, term, data: new Uint8Array(Buffer.from(data, 'base64')) }));
     hashes.push(machine.stateHash());

@@ -69,7 +69,8 @@ export class ChangedKeys {
       let block = blocks.get(after);
       if (block === undefined) {
         if (blocks.size === BLOCKS_MAX) blocks.clear();
-        blocks.set(after, (block = { checks: 0 }));
+        block = { checks: 0 };
+        blocks.set(after, block);
       }
       if (++block.checks >= CHECKS_MIN && this.#isUnread(block, after, size, reads)) return size;
     }
@@ -77,7 +78,8 @@ export class ChangedKeys {
   }
 
   #isUnread(block: Block, after: number, size: number, reads: readonly Read[]): boolean {
-    const byIndex = (block.keys ??= new Map<TableIndex, readonly Key[] | undefined>());
+    block.keys ??= new Map();
+    const byIndex = block.keys;
     return reads.every(({ index, interval }) => {
       if (!byIndex.has(index)) byIndex.set(index, this.#sortedKeys(index, after, size));
       const keys = byIndex.get(index);

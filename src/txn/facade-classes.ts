@@ -55,7 +55,8 @@ export class FacadeClasses {
   }
 
   get Transaction(): typeof PublicTransaction {
-    return (this.#Transaction ??= this.subclassOf(this.#TransactionBase));
+    this.#Transaction ??= this.subclassOf(this.#TransactionBase);
+    return this.#Transaction;
   }
 
   /** Gives transactions the members of this class. */

@@ -98,7 +98,8 @@ export class OpenTransaction implements WriteContext {
 
   abort(cause: unknown): MemoirError {
     this.#open = false;
-    return (this.#abortReason ??= stackFull(cause));
+    this.#abortReason ??= stackFull(cause);
+    return this.#abortReason;
   }
 
   /**
@@ -111,7 +112,10 @@ export class OpenTransaction implements WriteContext {
 
   writer(name: string): UntypedTableWriter {
     if (this.#writer !== undefined && this.#writerName === name) return this.#writer;
-    if (this.#writer !== undefined) (this.#writers ??= new Map()).set(this.#writerName!, this.#writer);
+    if (this.#writer !== undefined) {
+      this.#writers ??= new Map();
+      this.#writers.set(this.#writerName!, this.#writer);
+    }
     this.#writerName = name;
     this.#writer = this.#writers?.get(name) ?? new UntypedTableWriter(this.engine.tables.get(name)!, this);
     return this.#writer;
@@ -123,7 +127,8 @@ export class OpenTransaction implements WriteContext {
     let reader = this.#readers.get(name);
     if (reader === undefined) {
       this.#hooks?.checkTable?.(this, name);
-      this.#readers.set(name, (reader = new UntypedTableReader(this.engine.tables.get(name)!, this)));
+      reader = new UntypedTableReader(this.engine.tables.get(name)!, this);
+      this.#readers.set(name, reader);
     }
     return reader;
   }
@@ -140,7 +145,8 @@ export class OpenTransaction implements WriteContext {
 
   /** Adds a reserved sequence to the batch. */
   recordSequence(name: string, value: number): void {
-    (this.changedSequences ??= new Map()).set(name, value);
+    this.changedSequences ??= new Map();
+    this.changedSequences.set(name, value);
   }
 
   nextId(name: string, options?: unknown): number {
@@ -167,7 +173,8 @@ export class OpenTransaction implements WriteContext {
 
   /** Only for those who have set the hook of this name. */
   openEvents(): BatchEvents {
-    return (this.batchEvents ??= this.#hooks!.openEvents!(this));
+    this.batchEvents ??= this.#hooks!.openEvents!(this);
+    return this.batchEvents;
   }
 
   random(): number {

@@ -125,7 +125,10 @@ const formats = new Map<string, Intl.DateTimeFormat>();
 
 function offsetAt(instant: number, zone: string): number {
   let format = formats.get(zone);
-  if (format === undefined) formats.set(zone, (format = formatFor(zone)));
+  if (format === undefined) {
+    format = formatFor(zone);
+    formats.set(zone, format);
+  }
   const parts = new Map(format.formatToParts(instant).map(({ type, value }) => [type, Number(value)]));
   const part = (name: Intl.DateTimeFormatPartTypes): number => parts.get(name)!;
   const shown = Date.UTC(part('year'), part('month') - 1, part('day'), part('hour'), part('minute'), part('second'));

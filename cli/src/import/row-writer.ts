@@ -76,7 +76,8 @@ export async function writeInBatches(
       size *= 2;
       continue;
     }
-    written((done += some.length));
+    done += some.length;
+    written(done);
     size = ROWS_PER_BATCH;
   }
 }

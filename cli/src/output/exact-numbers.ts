@@ -46,7 +46,9 @@ export function parseJson(text: string): unknown {
   const marked = text.replace(/\\.|"|-?\d[\d.e+-]*/gi, (token) => {
     if (token === '"') isInString = !isInString;
     const isLong = !isInString && token !== '"' && (Math.abs(Number(token)) >= 2 ** 53 || !keepsItsDigits(token));
-    return isLong ? `"${(prefix ??= randomUUID())}${token}"` : token;
+    if (!isLong) return token;
+    prefix ??= randomUUID();
+    return `"${prefix}${token}"`;
   });
   if (prefix === undefined) return parsed;
   const mark = prefix;

@@ -150,7 +150,10 @@ const fieldMaps = new WeakMap<readonly FieldShape[], ReadonlyMap<string, FieldSh
 
 function fieldMap(fields: readonly FieldShape[]): ReadonlyMap<string, FieldShape> {
   let map = fieldMaps.get(fields);
-  if (map === undefined) fieldMaps.set(fields, (map = new Map(fields.map((field) => [field.name, field]))));
+  if (map === undefined) {
+    map = new Map(fields.map((field) => [field.name, field]));
+    fieldMaps.set(fields, map);
+  }
   return map;
 }
 

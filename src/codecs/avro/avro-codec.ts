@@ -41,7 +41,10 @@ export const avro: ByteCodec = {
           throw error;
         }
       },
-      prefetch: (rows) => (prefetch ??= recordPrefetcher(shape))(rows),
+      prefetch(rows) {
+        prefetch ??= recordPrefetcher(shape);
+        return prefetch(rows);
+      },
       writeWithCanonical(row, to, canonical) {
         writeBoth ??= canonicalRowWriter(shape, fieldWriters(type)) ?? writeSeparately(writeByAvsc);
         const { at } = to;
@@ -110,6 +113,9 @@ const buffers = new WeakMap<ArrayBufferLike, Buffer>();
 
 function bufferOf({ buffer: whole }: Uint8Array): Buffer {
   let buffer = buffers.get(whole);
-  if (buffer === undefined) buffers.set(whole, (buffer = Buffer.from(whole)));
+  if (buffer === undefined) {
+    buffer = Buffer.from(whole);
+    buffers.set(whole, buffer);
+  }
   return buffer;
 }

@@ -35,7 +35,8 @@ export class ByteWriter {
 
   /** A view of `bytes`, until they are replaced by a larger buffer. */
   get view(): DataView {
-    return (this.#view ??= new DataView(this.bytes.buffer, this.bytes.byteOffset));
+    this.#view ??= new DataView(this.bytes.buffer, this.bytes.byteOffset);
+    return this.#view;
   }
 
   byte(value: number): void {

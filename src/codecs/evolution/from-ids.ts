@@ -84,7 +84,10 @@ class Converters {
     if (kind === 'string' || kind === 'boolean' || kind === 'number')
       return (value, run) => (typeof value === kind ? value : widened(shape, value, run));
     let convert: Convert | undefined;
-    return (value, run) => (convert ??= this.#compile(shape, position))(value, run);
+    return (value, run) => {
+      convert ??= this.#compile(shape, position);
+      return convert(value, run);
+    };
   }
 
   #compile(given: Shape, position: Position): Convert {

@@ -49,7 +49,10 @@ function dropUnseen(path: string, { history, defined }: DropParts): void {
   const identity = { name, ids: [name], version: 0, dropped };
   if (findIdentity(table === undefined ? history.tables : table.fields, name) !== undefined) return;
   if (table === undefined) history.tables.push({ ...identity, definitions: [], versions: [] });
-  else (table.fields ??= []).push(identity);
+  else {
+    table.fields ??= [];
+    table.fields.push(identity);
+  }
 }
 
 function end(identity: Identity, { history }: DropParts): void {

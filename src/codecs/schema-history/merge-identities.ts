@@ -55,8 +55,10 @@ function mergeInto(older: Identity, newer: Identity): void {
   if (older.defaults !== undefined) newer.defaults = onePerVersion(older.defaults, newer.defaults ?? []);
   for (const field of older.fields ?? []) {
     const same = counterpartOf(field, newer);
-    if (same === undefined) (newer.fields ??= []).unshift(field);
-    else mergeInto(field, same);
+    if (same === undefined) {
+      newer.fields ??= [];
+      newer.fields.unshift(field);
+    } else mergeInto(field, same);
   }
   if (!isRoot(older) || !isRoot(newer)) return;
   newer.definitions = [...older.definitions, ...newer.definitions].sort((a, b) => a[1] - b[1]);

@@ -100,7 +100,9 @@ export class ReleaseRecorder {
     this.#define(root.identity, name, version, false);
     addDefault(root.identity, { version, since, copy: root.copy, value: undefined });
     for (const owner of new Set(fields.map(({ parent }) => parent!))) {
-      const all = (identities.get(owner)!.fields ??= []);
+      const ofOwner = identities.get(owner)!;
+      ofOwner.fields ??= [];
+      const all = ofOwner.fields;
       const defined = Array.from(owner.fields.values(), ({ name: field, path }) => {
         const isByName = this.#definitions.prefersOwnNames === true && all.some((one) => hasName(one, field));
         const aliases = isByName ? [] : (notes.get(path)?.aliases ?? []);
@@ -179,7 +181,8 @@ function addDefault(
   if (copy === undefined && value === undefined) return;
   if (identity.defaults?.some(({ version }) => version === when.version) === true) return;
   const added = { ...when, ...(copy !== undefined && { copy }), ...(value !== undefined && { value }) };
-  (identity.defaults ??= []).push(added);
+  identity.defaults ??= [];
+  identity.defaults.push(added);
 }
 
 /** Plain data have no fields that the history could apply to. */

@@ -125,7 +125,8 @@ export class Releases {
 
   /** By effect, the event types that later releases handle and this one does not, under its own names if it has any. */
   newerEffects(): ReadonlyMap<string, ReadonlySet<string>> {
-    return (this.#newerEffects ??= newerEffects(this.#own, this.#place()));
+    this.#newerEffects ??= newerEffects(this.#own, this.#place());
+    return this.#newerEffects;
   }
 
   #use(stored: SchemaHistory, recorded: number): void {

@@ -41,7 +41,8 @@ export function readStructure<N>(root: N, readNode: ReadNode<N>, isRow?: boolean
         type: PLAIN,
       });
       done.set(node, inner);
-      done.set(node, (inner.type = readNode(node, read, transformed) ?? PLAIN));
+      inner.type = readNode(node, read, transformed) ?? PLAIN;
+      done.set(node, inner.type);
     }
     return done.get(node)!;
   };

@@ -50,7 +50,10 @@ class GraphCopier {
     const copy = shallowCopy(value);
     if (copy === undefined) return value;
     if (this.#root === undefined) this.#root = [value, copy];
-    else (this.#copies ??= new Map()).set(value, copy);
+    else {
+      this.#copies ??= new Map();
+      this.#copies.set(value, copy);
+    }
     this.#pending.push([copy, earlier]);
     return copy;
   }

@@ -23,7 +23,9 @@ function withProtectedItems(items: readonly unknown[]): readonly unknown[] {
   let copy: unknown[] | undefined;
   for (let i = 0; i < items.length; i++) {
     const item = protect(items[i]);
-    if (!Object.is(item, items[i])) (copy ??= [...items])[i] = item;
+    if (Object.is(item, items[i])) continue;
+    copy ??= [...items];
+    copy[i] = item;
   }
   return copy ?? items;
 }
@@ -32,7 +34,9 @@ function withProtectedFields(fields: Readonly<Record<string, unknown>>): object 
   let copy: Record<string, unknown> | undefined;
   for (const name in fields) {
     const item = protect(fields[name]);
-    if (!Object.is(item, fields[name])) setOwn((copy ??= { ...fields }), name, item);
+    if (Object.is(item, fields[name])) continue;
+    copy ??= { ...fields };
+    setOwn(copy, name, item);
   }
   return copy ?? fields;
 }

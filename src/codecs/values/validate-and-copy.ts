@@ -355,7 +355,10 @@ function refined(codec: Codec, base: Codec): Normalize {
 
 function recursive(tag: { readonly type: Codec }): Normalize {
   let normalize: Normalize | undefined;
-  return (value, limits) => (normalize ??= normalizer(tag.type))(value, limits);
+  return (value, limits) => {
+    normalize ??= normalizer(tag.type);
+    return normalize(value, limits);
+  };
 }
 
 function notPlain(codec: Codec, value: unknown): ValueError {

@@ -38,7 +38,8 @@ export class AsyncTable extends UntypedTableReader {
 
   /** Statements on other tables may have written this one, too. */
   get #own(): OwnTable | undefined {
-    return (this.#written ??= this.#context.writtenTable(this.table.name));
+    this.#written ??= this.#context.writtenTable(this.table.name);
+    return this.#written;
   }
 
   protected override rowCount(): number {
@@ -248,7 +249,8 @@ export class AsyncTable extends UntypedTableReader {
   }
 
   #ownTable(): OwnTable {
-    return (this.#written ??= this.#context.ownTable(this.table.name));
+    this.#written ??= this.#context.ownTable(this.table.name);
+    return this.#written;
   }
 
   /** The primary key in a row that a caller passes; undefined if it has none, or cannot be read. */

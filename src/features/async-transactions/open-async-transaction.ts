@@ -224,7 +224,8 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
   }
 
   #ownWrites(): OwnWrites {
-    return (this.#own ??= this.#createOwnWrites());
+    this.#own ??= this.#createOwnWrites();
+    return this.#own;
   }
 
   #createOwnWrites(): OwnWrites {

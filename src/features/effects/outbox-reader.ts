@@ -126,7 +126,8 @@ export class OutboxReader implements Listener {
   }
 
   get #current(): OutboxContent {
-    return (this.#content ??= this.#readAll());
+    this.#content ??= this.#readAll();
+    return this.#content;
   }
 
   #readAll(): OutboxContent {

@@ -48,7 +48,8 @@ export class RetrySchedule {
   async #wait(ms: number): Promise<void> {
     const { until } = this.#waiting.at(-1)!;
     this.#timer.abort();
-    const { signal } = (this.#timer = new AbortController());
+    this.#timer = new AbortController();
+    const { signal } = this.#timer;
     await platform.wait(ms, signal);
     if (signal.aborted) return;
     while (this.#waiting.length > 0 && this.#waiting.at(-1)!.until <= until)

@@ -120,8 +120,10 @@ function entryReader(parts: EntryDecoderParts): (entry: LogEntry) => StoredBatch
     const { offset, schema } = entry;
     parts.onEntry?.(entry);
     let reader = readers.get(schema.fingerprint);
-    if (reader === undefined || reader.historyVersion !== parts.today.releases?.version)
-      readers.set(schema.fingerprint, (reader = createBatchReader(schema, parts)));
+    if (reader === undefined || reader.historyVersion !== parts.today.releases?.version) {
+      reader = createBatchReader(schema, parts);
+      readers.set(schema.fingerprint, reader);
+    }
     if (reader !== last) parts.onSchema?.(reader.written, offset);
     last = reader;
     return new StoredBatch(entry, reader);

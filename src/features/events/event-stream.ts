@@ -76,7 +76,10 @@ export class LoggedStream {
   #archived(): ArchivedStream | undefined {
     const { archive, memory, retainedFrom } = this.#log;
     if (archive === undefined || retainedFrom === memory.floor) return undefined;
-    if (archive.isSync) return (this.#indexed ??= archive.stream(this.name));
+    if (archive.isSync) {
+      this.#indexed ??= archive.stream(this.name);
+      return this.#indexed;
+    }
     const { found, onMissing } = this.#scan ?? {};
     // Later batches can have left the memory since, but this stream may have no events in them.
     const isComplete =

@@ -22,8 +22,10 @@ export class PendingEvents {
     const [oldest] = pending;
     if (oldest === undefined) return [];
     let index = this.#indexes.get(oldest);
-    if (index === undefined || index.newest !== pending[index.count - 1])
-      this.#indexes.set(oldest, (index = { byStream: new Map(), count: 0, newest: undefined }));
+    if (index === undefined || index.newest !== pending[index.count - 1]) {
+      index = { byStream: new Map(), count: 0, newest: undefined };
+      this.#indexes.set(oldest, index);
+    }
     for (; index.count < pending.length; index.count++) {
       index.newest = pending[index.count]!;
       const { batch } = index.newest;

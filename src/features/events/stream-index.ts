@@ -32,7 +32,10 @@ export class StreamIndex implements EventIndex {
       const { stream, position } = events[at]!;
       if (stream === undefined) continue;
       let entries = this.#byName.get(stream);
-      if (entries === undefined) this.#byName.set(stream, (entries = new StreamEntries()));
+      if (entries === undefined) {
+        entries = new StreamEntries();
+        this.#byName.set(stream, entries);
+      }
       entries.push(position!, offset, at);
       this.#order.push(stream);
       this.#offsets.push(offset);

@@ -68,7 +68,8 @@ export class TransactionEvents implements BatchEvents {
 
   /** Truncates a stream at the end of the transaction. The caller has checked the position. */
   truncate(stream: string, before: number): void {
-    (this.truncations ??= new Map()).set(stream, before);
+    this.truncations ??= new Map();
+    this.truncations.set(stream, before);
   }
 }
 

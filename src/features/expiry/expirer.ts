@@ -111,7 +111,8 @@ export class Expirer {
       this.#clock ??= new ExpiryClock(this.#parts);
       this.#clock.follow();
     }
-    return (this.#next = next);
+    this.#next = next;
+    return next;
   }
 
   /** True if more rows than this are due at the time of a transaction. */

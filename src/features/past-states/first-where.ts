@@ -57,7 +57,10 @@ export function* search(
     throw new MemoirError('OptionInvalid', `a condition must be a function of a view, got ${show(condition)}`);
   const evaluate = (state: PinnedState) => {
     let result: unknown;
-    const query = (view: never): unknown => (result = condition(view));
+    const query = (view: never): unknown => {
+      result = condition(view);
+      return result;
+    };
     const reads = liveQueries.readsOf(query, (readSet) => views.trackedOn(state, readSet));
     return { holds: Boolean(result), reads: new ConflictCheck(reads) };
   };

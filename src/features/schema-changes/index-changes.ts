@@ -12,7 +12,9 @@ export class IndexChanges implements IndexLookup {
 
   static of(registry: IndexRegistry): IndexChanges {
     if (registry.lookup instanceof IndexChanges) return registry.lookup;
-    return (registry.lookup = new IndexChanges(registry));
+    const changes = new IndexChanges(registry);
+    registry.lookup = changes;
+    return changes;
   }
 
   private constructor(registry: IndexRegistry) {

@@ -30,7 +30,8 @@ export class DiskWatch {
 
   /** Counts appended bytes. */
   isDue(bytes: number): boolean {
-    return (this.#unchecked += bytes) >= CHECK_AFTER_BYTES;
+    this.#unchecked += bytes;
+    return this.#unchecked >= CHECK_AFTER_BYTES;
   }
 
   /** @param warns false to record the free space only */

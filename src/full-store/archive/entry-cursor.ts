@@ -69,7 +69,8 @@ export class EntryCursor {
     try {
       for await (const entry of log.read(from, to)) {
         entries.push(entry);
-        if ((bytes += entry.body.length) >= BYTES_MAX) break;
+        bytes += entry.body.length;
+        if (bytes >= BYTES_MAX) break;
       }
       return entries;
     } catch (error) {

@@ -61,7 +61,8 @@ export class EntryDecoders {
     const written = schemaInNotes(notes);
     const isCurrent = isCurrentSchema(written, this.today);
     const tables = storedTables(SchemaMapping.of(written, this.today));
-    this.#schemas.set(fingerprint, (schema = { written, tables, isCurrent }));
+    schema = { written, tables, isCurrent };
+    this.#schemas.set(fingerprint, schema);
     return schema;
   }
 

@@ -97,6 +97,7 @@ export class IndexedStream implements ArchivedStream {
     const batch = this.#parts.batch(this.#offsets[index]!);
     const events = eventsIn(batch, this.#parts.name).filter(({ position }) => groupOf(position) === this.#group);
     if (events.length === 0) this.#offsets.splice(index, 1);
-    return (this.#last = events.length === 0 ? undefined : { index, events });
+    this.#last = events.length === 0 ? undefined : { index, events };
+    return this.#last;
   }
 }

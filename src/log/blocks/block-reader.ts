@@ -168,7 +168,8 @@ export class BlockReader implements ReadableLog {
         throw new MemoirError('Damaged', `block ${block.index} was appended after a block that the database had lost`);
       }
       this.checkNotErased(block);
-      yield (previous = block);
+      previous = block;
+      yield block;
     }
   }
 
@@ -183,7 +184,8 @@ export class BlockReader implements ReadableLog {
    * `checkNext`. @throws (rejects) `LineageChanged` if this reader is outdated
    */
   async *blocks(signal: AbortSignal): AsyncGenerator<Block, void, undefined> {
-    const following = (this.#following = new AbortController());
+    const following = new AbortController();
+    this.#following = following;
     const stopListening = onAbort(signal, () => following.abort());
     if (signal.aborted || this.isOutdated) following.abort();
     void this.#verifyWhileIdle(following.signal);

@@ -203,7 +203,8 @@ export class EtcdBlockStore implements BlockStore {
 
   close(): Promise<void> {
     this.#closing.abort();
-    return (this.#closed ??= this.#compactor.close().finally(() => this.#client.close()));
+    this.#closed ??= this.#compactor.close().finally(() => this.#client.close());
+    return this.#closed;
   }
 
   /** The transaction that stores a block if the one before it is the last one. */

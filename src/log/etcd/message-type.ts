@@ -60,7 +60,10 @@ export class MessageType<A extends object> {
       }
       const item = field[1].decode(value as Uint8Array);
       if (field[2] === undefined) message[name] = item;
-      else ((message[name] ??= []) as unknown[]).push(item);
+      else {
+        message[name] ??= [];
+        (message[name] as unknown[]).push(item);
+      }
     }
     return message as A;
   }

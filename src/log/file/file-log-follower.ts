@@ -1,7 +1,7 @@
 import { equalBytes } from '../../codecs/bytes/byte-arrays.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { LogEntry, FollowedLog, ReadableSnapshotStore } from '../byte-log.js';
+import type { LogEntry, FollowedLog, ReadableSnapshotStore, WrittenSchema } from '../byte-log.js';
 import type { IndexableLog, IndexedLog, Indexer } from '../indexed-log.js';
 import { contentsId } from './backup/contents-id.js';
 import { FolderIndexes } from './segment-indexes/folder-indexes.js';
@@ -21,7 +21,6 @@ import { SegmentError } from './segments/segment-reader.js';
 import { Segment } from './segments/segment.js';
 import { readableSnapshotStore } from './snapshots/file-snapshot-store.js';
 import { openIfExists, readRange } from './files/atomic-write.js';
-import type { WrittenSchema } from '../byte-log.js';
 
 /** How often the folder is read again if the writer removes files in the meantime. */
 const REREADS = 10;
@@ -122,8 +121,9 @@ class FileFollower implements FollowedLog, IndexableLog {
 
   index(indexer: Indexer): IndexedLog | undefined {
     const { blocking: disk } = this.#host.disk;
-    return (this.#indexed ??=
-      disk && new IndexedSegments({ host: this.#host, disk, dir: this.#dir, list: this.#list, indexer }));
+    this.#indexed ??=
+      disk && new IndexedSegments({ host: this.#host, disk, dir: this.#dir, list: this.#list, indexer });
+    return this.#indexed;
   }
 
   look(): Promise<void> {

@@ -114,7 +114,9 @@ export class FileLog implements ByteLog, IndexableLog {
   }
 
   append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
-    return (this.#running = runSteps(this.#append(this.#access, bodies, schema, isAlone)));
+    const appended = runSteps(this.#append(this.#access, bodies, schema, isAlone));
+    this.#running = appended;
+    return appended;
   }
 
   recordSchema(schema: WrittenSchema): Promise<void> {
@@ -130,7 +132,9 @@ export class FileLog implements ByteLog, IndexableLog {
   }
 
   begin(start: LogStart): Promise<void> {
-    return (this.#running = this.#resetNow(start));
+    const reset = this.#resetNow(start);
+    this.#running = reset;
+    return reset;
   }
 
   read(from: number, to = this.head): AsyncIterable<LogEntry> {
@@ -153,7 +157,11 @@ export class FileLog implements ByteLog, IndexableLog {
       throw toMemoirError(error, `cannot rewrite the log in ${dir}, which is unchanged`);
     });
     return {
-      commit: (body, schema) => (this.#running = this.#replaceNow(rewrite, body, schema)),
+      commit: (body, schema) => {
+        const replaced = this.#replaceNow(rewrite, body, schema);
+        this.#running = replaced;
+        return replaced;
+      },
       cancel: () => rewrite.cancel(),
     };
   }

@@ -123,8 +123,10 @@ export class JetStreamBlockStore implements BlockStore {
     if (index !== last_seq) return isExpected(await this.#read(index), expected);
     // An idle store asks every second, and the block may be large.
     let compared = this.#compared;
-    if (compared?.block === undefined || compared.index !== index || compared.storedAt !== storedAt)
-      this.#compared = compared = { index, storedAt, block: await this.#read(index) };
+    if (compared?.block === undefined || compared.index !== index || compared.storedAt !== storedAt) {
+      compared = { index, storedAt, block: await this.#read(index) };
+      this.#compared = compared;
+    }
     return isExpected(compared.block, expected);
   }
 
@@ -228,7 +230,10 @@ export class JetStreamBlockStore implements BlockStore {
     let missingAt: number | undefined;
     for (;;) {
       const seen = { index, block, at: platform.elapsed(), lost: this.#client.lost };
-      if (await this.#client.publish(publication, call)) return void (this.#seen = seen);
+      if (await this.#client.publish(publication, call)) {
+        this.#seen = seen;
+        return undefined;
+      }
       this.#seen = undefined;
       const stored = await this.#read(index, call);
       if (stored !== undefined) return stored;
@@ -303,7 +308,8 @@ export class JetStreamBlockStore implements BlockStore {
       if (block !== undefined) return block;
       const { first, last } = await this.#range(call);
       if (index < first) throw compacted(index, first);
-      if (platform.elapsed() > (endsAt ??= this.#client.newCall().endsAt))
+      endsAt ??= this.#client.newCall().endsAt;
+      if (platform.elapsed() > endsAt)
         throw new MemoirError(
           'LogRefused',
           `JetStream has lost block ${index}, or it was deleted; the last is ${last}`,

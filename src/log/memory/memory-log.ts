@@ -84,7 +84,10 @@ export class MemoryLog implements Log {
     const { offset } = batch;
     const segment = segmentOf(offset);
     let stored = this.segments.get(segment);
-    if (stored === undefined) this.segments.set(segment, (stored = []));
+    if (stored === undefined) {
+      stored = [];
+      this.segments.set(segment, stored);
+    }
     stored[indexInSegment(offset)] = batch;
     this.#head = offset;
     this.#lastAt = at;

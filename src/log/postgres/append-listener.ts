@@ -56,7 +56,8 @@ export class AppendListener {
   /** Resolves when the connection has ended; with false if it leads to a pooler. */
   async #listen(): Promise<boolean> {
     const { client, place, wake } = this.#parts;
-    const connection = (this.#connection = new Cancellation());
+    const connection = new Cancellation();
+    this.#connection = connection;
     const ended = new Promise<boolean>((resolve) => onAbort(connection, () => resolve(true)));
     const end = (): void => connection.abort();
     // The options of a pool do not enumerate the password.

@@ -72,7 +72,8 @@ export class BlockPoller {
   }
 
   async #wait(ms: number, signal: Abort): Promise<void> {
-    const woken = (this.#woken = new Cancellation());
+    const woken = new Cancellation();
+    this.#woken = woken;
     const stopListening = onAbort(signal, () => woken.abort());
     await platform.wait(ms, woken);
     stopListening();

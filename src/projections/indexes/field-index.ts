@@ -184,7 +184,8 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
     // A search for conflicts is usually followed by a write of the row.
     if (this.#hashedRow === row) return this.#rowHash;
     this.#hashedRow = row;
-    return (this.#rowHash = hashFields(row, this.#fields, this.width));
+    this.#rowHash = hashFields(row, this.#fields, this.width);
+    return this.#rowHash;
   }
 
   /** A sparse index has no entry for a row without all of its fields. */

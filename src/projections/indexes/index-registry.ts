@@ -24,7 +24,10 @@ class InternedList {
 
   with(index: MaintainedIndex): InternedList {
     let longer = this.#longer.get(index);
-    if (longer === undefined) this.#longer.set(index, (longer = new InternedList([...this.indexes, index])));
+    if (longer === undefined) {
+      longer = new InternedList([...this.indexes, index]);
+      this.#longer.set(index, longer);
+    }
     return longer;
   }
 }
@@ -73,7 +76,8 @@ export class IndexRegistry {
     if (isInsertOrDelete) return this.#maintained;
     let changed = this.#emptyList;
     for (const index of this.#maintained) if (index.needsUpdate(slot, before, after)) changed = changed.with(index);
-    return (this.#lastUpdated = changed.indexes);
+    this.#lastUpdated = changed.indexes;
+    return this.#lastUpdated;
   }
 
   /** Reads the entries that a write to a slot is likely to remove. The result has no meaning. */

@@ -25,8 +25,10 @@ export function cachedRows(
   const { cache } = leaves;
   const leaf = leaves.leafAt(index);
   let list = cache.get(leaf);
-  if (list === undefined && leaves.size <= ENTRIES_MAX && cache.countReads(leaf, wanted))
-    cache.set(leaf, (list = readRows(leaves, index, rows)));
+  if (list === undefined && leaves.size <= ENTRIES_MAX && cache.countReads(leaf, wanted)) {
+    list = readRows(leaves, index, rows);
+    cache.set(leaf, list);
+  }
   return list;
 }
 

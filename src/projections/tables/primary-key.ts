@@ -27,7 +27,8 @@ export class PrimaryKey {
     let key = this.#cached.get(row);
     if (key === undefined) {
       const parts = fields.map((field) => row[field]);
-      this.#cached.set(row, (key = toKey(parts, this.#place)));
+      key = toKey(parts, this.#place);
+      this.#cached.set(row, key);
     }
     return key;
   }

@@ -313,7 +313,8 @@ export class TableState implements KeyMatcher {
     // A lookup is usually followed by a write of the same key.
     if (this.#hashedKey === key) return this.#keyHash;
     this.#hashedKey = key;
-    return (this.#keyHash = hashKey(key));
+    this.#keyHash = hashKey(key);
+    return this.#keyHash;
   }
 
   /** Updates the row counts. Keeps a deleted row that has no old version, since its key is still needed. */

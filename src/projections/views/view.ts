@@ -63,8 +63,10 @@ export class PinnedView implements ReadContext {
     if (reader === undefined) {
       this.checkTable?.(name, this.offset);
       reader = new UntypedTableReader(this.state.tables.get(name)!, this);
-      if (this.#reader !== undefined)
-        (this.#readers ??= new Map([[this.#readerName!, this.#reader]])).set(name, reader);
+      if (this.#reader !== undefined) {
+        this.#readers ??= new Map([[this.#readerName!, this.#reader]]);
+        this.#readers.set(name, reader);
+      }
     }
     this.#readerName = name;
     this.#reader = reader;

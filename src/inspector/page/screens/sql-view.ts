@@ -48,7 +48,10 @@ export class SqlView implements Part {
   update(): void {
     const { place, schema } = this.#screen;
     if (!schema.hasSql) return;
-    if (place.sql !== this.#statement) this.#editor.value = this.#statement = place.sql;
+    if (place.sql !== this.#statement) {
+      this.#statement = place.sql;
+      this.#editor.value = place.sql;
+    }
     this.#loads.run(async () => {
       const text = this.#statement;
       if (text.trim() === '')

@@ -49,7 +49,8 @@ export class IndexFile {
 
   get positions(): Float64Array {
     const { bytes, positionsCrc } = this.head;
-    return (this.#positions ??= new Float64Array(this.#section(bytes, this.#directoryAt, positionsCrc)));
+    this.#positions ??= new Float64Array(this.#section(bytes, this.#directoryAt, positionsCrc));
+    return this.#positions;
   }
 
   /** Passes the entries with a key to `found`. */

@@ -66,7 +66,10 @@ export class RemovalQueue<S> {
   /** @param entry contains the removed entry at index 0 */
   push(source: S, slot: number, entry: EntryArray, removed: number, since: number): void {
     let chunk = this.#chunks.at(-1)!;
-    if (chunk.end === chunk.capacity) this.#chunks.push((chunk = this.#newChunk(chunk.capacity)));
+    if (chunk.end === chunk.capacity) {
+      chunk = this.#newChunk(chunk.capacity);
+      this.#chunks.push(chunk);
+    }
     const at = chunk.end++;
     chunk.entries.copyAs(slot, entry, 0, at);
     chunk.sources[at] = source;

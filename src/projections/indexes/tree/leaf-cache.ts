@@ -41,7 +41,8 @@ export class LeafCache {
   /** Counts entries that a scan asks for, from a leaf that is not cached. Returns true if it should be. */
   countReads(leaf: number, count: number): boolean {
     if (leaf >= this.#reads.length) this.#reads = grown(this.#reads, new Int32Array(2 * leaf + 1));
-    return (this.#reads[leaf]! += count) > READS_MIN;
+    this.#reads[leaf]! += count;
+    return this.#reads[leaf]! > READS_MIN;
   }
 
   /** Caches a leaf that is not cached. */

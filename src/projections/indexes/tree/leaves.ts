@@ -114,7 +114,11 @@ export class Leaves {
     const count = this.#states[state + COUNT]!;
     const capacity = this.#states[state + CAPACITY]!;
     if (used < capacity || count === LEAF_SIZE) return capacity - used;
-    if (count === capacity) return (this.#states[state + CAPACITY] = this.#storage.growFirst()) - count;
+    if (count === capacity) {
+      const larger = this.#storage.growFirst();
+      this.#states[state + CAPACITY] = larger;
+      return larger - count;
+    }
     this.#states[state + SORTED] = freeRemoved(leaf, this.#states[state + SORTED]!, used, this.#storage);
     this.#states[state + USED] = count;
     return capacity - count;

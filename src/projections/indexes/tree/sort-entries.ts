@@ -39,7 +39,8 @@ const bounds = new Float64Array(2);
  */
 export function sortEntries(entries: EntryBuffer, ties: TieBreaker): Int32Array {
   const count = entries.length;
-  const workspace = count > CAPACITY_KEPT ? new Workspace(count) : (keptWorkspace ??= new Workspace(CAPACITY_KEPT));
+  const workspace = count > CAPACITY_KEPT ? new Workspace(count) : (keptWorkspace ?? new Workspace(CAPACITY_KEPT));
+  if (count <= CAPACITY_KEPT) keptWorkspace = workspace;
   workspace.reset(count);
   new Sort(entries, workspace, ties).sort(0, 0, count);
   return workspace.order;

@@ -179,7 +179,10 @@ export class LiveQueries implements Listener {
   /** The queries that read a range which a batch changes; undefined if there are none. */
   #affectedBy(batch: AnyBatch): ReadonlySet<LiveQuery> | undefined {
     let affected: Set<LiveQuery> | undefined;
-    const found = (live: LiveQuery): unknown => (affected ??= new Set()).add(live);
+    const found = (live: LiveQuery): void => {
+      affected ??= new Set();
+      affected.add(live);
+    };
     for (const change of batch.changes) {
       // A large batch often affects all queries after its first few changes.
       if (affected?.size === this.#queries.size) break;
