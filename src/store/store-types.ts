@@ -47,6 +47,19 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    * The state after a batch, at a time, or at the position of a page token. If its row versions are no longer in
    * memory, it is synchronously reconstructed from the nearest state; views of nearby offsets are then fast.
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `OffsetInvalid`
+   *
+   * @example
+   * ```ts
+   * import * as t from 'io-ts';
+   * import { createStore, table } from 'memoir';
+   *
+   * const tasks = table(t.strict({ id: t.string, done: t.boolean }), { primaryKey: 'id' });
+   * const store = createStore({ tables: { tasks } });
+   * store.transact((tx) => tx.tasks.insert({ id: 't1', done: false }));
+   * store.transact((tx) => tx.tasks.update('t1', { done: true }));
+   * using past = store.asOf(1);
+   * console.log(past.tasks.get('t1')); // { id: 't1', done: false }
+   * ```
    */
   asOf(point: number | Date | Position, options?: { readonly label?: string }): View<S>;
   /** Runs a query on the present state, and closes the view afterwards. */
@@ -68,20 +81,61 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    *
    * @param range Default: from `floor` to the head. With `{ from: 1 }`, the result is complete or the call throws.
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`
+   *
+   * @example
+   * ```ts
+   * import * as t from 'io-ts';
+   * import { createStore, table } from 'memoir';
+   *
+   * const tasks = table(t.strict({ id: t.string, done: t.boolean }), { primaryKey: 'id' });
+   * const store = createStore({ tables: { tasks } });
+   * store.transact((tx) => tx.tasks.insert({ id: 't1', done: false }));
+   * store.transact((tx) => tx.tasks.update('t1', { done: true }));
+   * console.log(store.history('tasks', 't1').map(({ kind }) => kind)); // [ 'insert', 'update' ]
+   * ```
    */
   history<N extends keyof S & string>(
     table: N,
     key: KeyOf<S[N]>,
     range?: HistoryRange,
   ): readonly RowChange<RowOf<S[N]>>[];
-  /** The batches from an offset on: first from the log, then live, without gaps or duplicates. */
+  /**
+   * The batches from an offset on: first from the log, then live, without gaps or duplicates.
+   *
+   * @example
+   * ```ts
+   * import * as t from 'io-ts';
+   * import { createStore, table } from 'memoir';
+   *
+   * const tasks = table(t.strict({ id: t.string, done: t.boolean }), { primaryKey: 'id' });
+   * const store = createStore({ tables: { tasks } });
+   * store.transact((tx) => tx.tasks.insert({ id: 't1', done: false }));
+   * store.changes({ from: 1 }).subscribe(({ changes }) => console.log(changes[0]?.kind)); // insert, then update
+   * store.transact((tx) => tx.tasks.update('t1', { done: true }));
+   * ```
+   */
   changes<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
     options: StreamOptions<S, N, M> & WithMarkers,
   ): Observable<Batch<Pick<S, N>, Pick<E, M>> | Marker>;
   changes<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
     options?: StreamOptions<S, N, M>,
   ): Observable<Batch<Pick<S, N>, Pick<E, M>>>;
-  /** As `changes`, but as an async iterator, which reads a batch only when you ask for it. */
+  /**
+   * As `changes`, but as an async iterator, which reads a batch only when you ask for it.
+   *
+   * @example
+   * ```ts
+   * import * as t from 'io-ts';
+   * import { createStore, table } from 'memoir';
+   *
+   * const tasks = table(t.strict({ id: t.string, done: t.boolean }), { primaryKey: 'id' });
+   * const store = createStore({ tables: { tasks } });
+   * store.transact((tx) => tx.tasks.insert({ id: 't1', done: false }));
+   * store.transact((tx) => tx.tasks.update('t1', { done: true }));
+   * store.close(); // or the loop would wait for more
+   * for await (const { offset } of store.follow({ from: 1 })) console.log(offset); // 1, then 2
+   * ```
+   */
   follow<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
     options: StreamOptions<S, N, M> & FollowOptions & WithMarkers,
   ): AsyncIterableIterator<Batch<Pick<S, N>, Pick<E, M>> | Marker>;
@@ -93,6 +147,18 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
   /**
    * Emits the result of a query, and each new result that differs. A function reruns only when data it read has
    * changed; a query of `memoir/query` is updated from the changed rows.
+   *
+   * @example
+   * ```ts
+   * import * as t from 'io-ts';
+   * import { createStore, table } from 'memoir';
+   *
+   * const tasks = table(t.strict({ id: t.string, done: t.boolean }), { primaryKey: 'id' });
+   * const store = createStore({ tables: { tasks } });
+   * store.live((db) => db.tasks.size).subscribe((size) => console.log(size)); // 0, then 1
+   * store.transact((tx) => tx.tasks.insert({ id: 't1', done: false }));
+   * store.transact((tx) => tx.tasks.update('t1', { done: true })); // emits nothing
+   * ```
    */
   live<A>(
     query: (view: View<S>) => A,
@@ -123,6 +189,17 @@ export interface TransactMethods<S extends Tables, E extends Events, IsAsync ext
    *   the body. With a durable log: `PendingFull`; `LogRefused` if the batch is certainly not in the log,
    *   `OutcomeUnknown` with its `id` if that is unknown, `Aborted` if an earlier transaction failed in one of these
    *   ways. After the last three, the store is read-only until it is opened again.
+   *
+   * @example
+   * ```ts
+   * import * as t from 'io-ts';
+   * import { createStore, table } from 'memoir';
+   *
+   * const tasks = table(t.strict({ id: t.string, done: t.boolean }), { primaryKey: 'id' });
+   * const store = createStore({ tables: { tasks } });
+   * const batch = store.transact((tx) => tx.tasks.insert({ id: 't1', done: false }), { meta: { actor: 'ada' } });
+   * console.log(batch.offset, batch.result); // 1 { id: 't1', done: false }
+   * ```
    */
   transact<A>(
     body: Body<S, A, E>,

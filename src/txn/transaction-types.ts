@@ -4,10 +4,13 @@ import type { DomainEvent, Events, NoEvents } from '../codecs/definitions/event-
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { WrittenOf } from '../codecs/standard-schema/standard-types.js';
 import type { Batch, Change, Meta } from '../log/batch.js';
-import type { Writers } from '../projections/views/view-types.js';
+import type { TableWriter, Writers } from '../projections/views/view-types.js';
 import type { Expectation } from './expectation.js';
 
-/** The `tx` that the body of a transaction gets: the tables, to read and write, and the members below. */
+/**
+ * The `tx` that the body of a transaction gets. It has a {@link TableWriter} for each table, under the table's name,
+ * the {@link TransactionTools}, and an {@link Emitter} if the store has events.
+ */
 export type Transaction<S extends Tables, E extends Events = NoEvents> = Writers<S> & TransactionTools & EmitterOf<E>;
 
 /** Options of `nextId`. */

@@ -31,7 +31,7 @@ export function hasSameEvents(mapping: SchemaMapping): boolean {
   // Versions of memoir without a record saved deliveries as an earlier release had written them.
   const mayBeOlder = written.record === undefined && today.releases !== undefined && history.releases.length > 1;
   if (mayBeOlder && written.tables.some(({ name }) => name === DELIVERIES_TABLE)) return false;
-  const isSame = (stored: CurrentRowSchema['name'], i: number): boolean => {
+  const isSame = (stored: string, i: number): boolean => {
     const now = today.events![i]!;
     return now.name === stored && isUnchanged(mapping.asWritten(written.events![i]!), mapping.asDefined(now));
   };

@@ -16,7 +16,7 @@ export class Position {
   /** The definitions of the field: one for each branch of a union that has it. */
   readonly definitions: readonly FieldShape[];
   readonly names: NamedShapes;
-  readonly #parent: Position | undefined;
+  readonly parent: Position | undefined;
   /** The types of the objects here. */
   readonly #records = new Set<RecordShape>();
   #isPlain = false;
@@ -27,17 +27,13 @@ export class Position {
     this.path = parent === undefined ? '' : `${parent.path}.${this.name}`;
     this.definitions = definitions;
     this.names = names;
-    this.#parent = parent;
+    this.parent = parent;
     const visited = new Set<Shape>();
     for (const { shape } of definitions) this.#collect(shape, visited);
   }
 
   static ofRow(shape: Shape): Position {
     return new Position(undefined, [{ name: '', shape, optional: false }], namedShapes(shape));
-  }
-
-  get parent(): Position | undefined {
-    return this.#parent;
   }
 
   /** True if it has plain data, and no objects with defined fields. */
@@ -47,7 +43,7 @@ export class Position {
 
   /** The position that has the fields of an object here: this one, or one around it if the type is recursive. */
   ownerOf(record: RecordShape): Position {
-    for (let outer = this.#parent; outer !== undefined; outer = outer.#parent)
+    for (let outer = this.parent; outer !== undefined; outer = outer.parent)
       if (outer.#records.has(record)) return outer.ownerOf(record);
     return this;
   }

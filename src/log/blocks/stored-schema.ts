@@ -8,8 +8,8 @@ const CODEC = 'memoir.codec';
  * and shows its name.
  */
 function suffixOf(schema: WrittenSchema): string {
-  const format = needsIds(schema) ? 6 : hasStreamState(schema) && 4;
-  return format === false ? '' : ` in format ${format}, which needs a newer version of memoir`;
+  if (!needsIds(schema) && !hasStreamState(schema)) return '';
+  return ` in format ${needsIds(schema) ? 6 : 4}, which needs a newer version of memoir`;
 }
 
 /** The bytes of a schema that blocks refer to. */

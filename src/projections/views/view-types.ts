@@ -66,7 +66,24 @@ export interface TableReader<R, K, I> {
   findOrThrow<N extends UniqueIndex<I>>(index: N, ...key: KeyIn<R, I, N>): R;
   /** Returns rows in the order of the primary key. */
   scan(range?: ScanRange<AsTuple<PrimaryTuple<K>>, R>): Iterable<R>;
-  /** Returns rows in the order of an index, then of the primary key. A row with several entries is returned once. */
+  /**
+   * Returns rows in the order of an index, then of the primary key. A row with several entries is returned once.
+   *
+   * @example
+   * ```ts
+   * import * as t from 'io-ts';
+   * import { createStore, table } from 'memoir';
+   *
+   * const Task = t.strict({ id: t.string, priority: t.number });
+   * const tasks = table(Task, { primaryKey: 'id', indexes: { byPriority: ['priority'] } });
+   * const store = createStore({ tables: { tasks } });
+   * store.transact((tx) => {
+   *   for (const [id, priority] of Object.entries({ a: 9, b: 1, c: 5 })) tx.tasks.insert({ id, priority });
+   * });
+   * const urgent = store.now().tasks.scan('byPriority', { gte: [5] });
+   * console.log(Array.from(urgent, ({ id }) => id)); // [ 'c', 'a' ]
+   * ```
+   */
   scan<N extends keyof I & string>(index: N, range?: ScanRange<KeyIn<R, I, N>, R>): Iterable<R>;
   /** Returns the first row of a scan, or undefined. */
   first(range?: ScanRange<AsTuple<PrimaryTuple<K>>, R>): R | undefined;
@@ -133,6 +150,9 @@ export type Writers<S extends Tables> = {
 /**
  * An immutable view of the whole state at one offset, opened in constant time. A query is a function of a view, so the
  * same query can read the newest state, a past state or a transaction, or be a live query.
+ *
+ * It has a {@link TableReader} for each table, under the table's name. It also has its `offset`, the `lineage` of its
+ * log, and `close()`, which releases the history that it pins.
  */
 export type View<S extends Tables> = Readers<S> & ViewHandle;
 
