@@ -32,6 +32,12 @@ export function totalOf(sum: Sum): number {
   return down > 0 ? -Infinity : rounded(parts);
 }
 
+/** The sum or the average of `count` values. As in SQL, both are null if there are none. */
+export function sumOrAverage(kind: 'sum' | 'average', sum: Sum, count: number): number | null {
+  if (count === 0) return null;
+  return kind === 'sum' ? totalOf(sum) : totalOf(sum) / count;
+}
+
 function simplified(sum: Parts): Sum {
   const { parts, nan, up, down } = sum;
   return nan === 0 && up === 0 && down === 0 && parts.length < 2 ? (parts[0] ?? 0) : sum;

@@ -93,3 +93,8 @@ export function conjunctsOf(condition: Condition): readonly Condition[] {
   const isAnd = condition.kind === 'and' || (condition.kind === 'or' && condition.of.length === 1);
   return isAnd ? condition.of.flatMap(conjunctsOf) : [condition];
 }
+
+export function linksOf(condition: Condition): readonly Link[] {
+  if (condition.kind === 'has') return [condition.link];
+  return 'of' in condition ? [condition.of].flat().flatMap(linksOf) : [];
+}

@@ -1,5 +1,6 @@
 import { show } from '../../platform/errors.js';
-import type { Condition, Link, Selection } from '../checked-query.js';
+import type { Selection } from '../checked-query.js';
+import { linksOf } from './condition.js';
 import { missingIndex } from './missing-index.js';
 import type { Plan, Read } from './plan-types.js';
 import { planRead } from './planner.js';
@@ -63,11 +64,6 @@ function explainPlan(view: object, read: Read, plan: Plan): readonly string[] {
       return [`${isUnique ? 'look up' : 'scan'} ${index}${range}${more}${reverse ? ' in reverse' : ''}${count}`];
     }
   }
-}
-
-function linksOf(condition: Condition): readonly Link[] {
-  if (condition.kind === 'has') return [condition.link];
-  return 'of' in condition ? [condition.of].flat().flatMap(linksOf) : [];
 }
 
 function indent(line: string): string {

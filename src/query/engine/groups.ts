@@ -1,6 +1,6 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
-import { addTo, totalOf, type Sum } from '../../projections/views/exact-sum.js';
+import { addTo, sumOrAverage, type Sum } from '../../projections/views/exact-sum.js';
 import type { Column, Grouping, MeasureKind } from '../checked-query.js';
 import { compileRead, type FindRows } from './read.js';
 import { compileLink, type Run } from './run.js';
@@ -66,17 +66,18 @@ class Measured implements Accumulator {
     if (kind === 'count') return this.#count;
     if (kind === 'countDistinct') return this.#distinct?.size ?? 0;
     if (kind === 'min' || kind === 'max') return this.#extreme;
-    if (this.#count === 0) return null;
-    const total = this.#bigSum ?? totalOf(this.#sum);
-    return kind === 'sum' ? total : Number(total) / this.#count;
+    if (this.#bigSum === undefined || this.#count === 0) return sumOrAverage(kind, this.#sum, this.#count);
+    return kind === 'sum' ? this.#bigSum : Number(this.#bigSum) / this.#count;
   }
 }
+
+type ColumnReader = (row: unknown, run: Run) => unknown;
 
 /**
  * Compiles a column. Without one, every row has the value `true`, for `count`. −0 becomes 0, so that a result does not
  * depend on which of two equal values is read first.
  */
-export function compileColumn(column: Column | undefined): (row: unknown, run: Run) => unknown {
+export function compileColumn(column: Column | undefined): ColumnReader {
   if (column === undefined) return () => true;
   const [link, ...via] = column.via;
   if (link !== undefined) {
@@ -101,23 +102,46 @@ export interface Group {
   readonly accumulators: readonly Accumulator[];
 }
 
-/** Compiles the groups of the rows that `find` returns, in any order and without `having`. */
-export function compileGroups(
-  grouping: Grouping,
-  find: FindRows,
-  create = accumulator,
-): (run: Run, lookup?: Key) => Group[] {
-  const keys = grouping.keys.map(({ column }) => compileColumn(column));
-  const measured = grouping.measures.map(({ column }) => compileColumn(column));
-  return (run, lookup) => {
+/** Assigns rows to groups, and computes the measures of those. */
+export class Aggregation {
+  readonly #keyReaders: readonly ColumnReader[];
+  readonly #valueReaders: readonly ColumnReader[];
+  readonly #newAccumulators: () => Accumulator[];
+
+  constructor({ keys, measures }: Pick<Grouping, 'keys' | 'measures'>, accumulatorFor = accumulator) {
+    this.#keyReaders = keys.map(({ column }) => compileColumn(column));
+    this.#valueReaders = measures.map(({ column }) => compileColumn(column));
+    this.#newAccumulators = () => measures.map(({ kind }) => accumulatorFor(kind));
+  }
+
+  /** The key of the group that a row belongs to. */
+  keyOf(row: Row, run: Run): readonly unknown[] {
+    return this.#keyReaders.map((read) => read(row, run));
+  }
+
+  /** The value that a row contributes to the measure at a position. */
+  inputOf(measure: number, row: Row, run: Run): unknown {
+    return this.#valueReaders[measure]!(row, run);
+  }
+
+  emptyGroup(key: readonly unknown[]): Group {
+    return { key, accumulators: this.#newAccumulators() };
+  }
+
+  /** Adds a row to the measures of a group; with the sign −1, removes it. */
+  add({ accumulators }: Group, row: Row, run: Run, sign: 1 | -1): void {
+    const readers = this.#valueReaders;
+    for (let i = 0; i < readers.length; i++) accumulators[i]!.add(readers[i]!(row, run), sign);
+  }
+
+  /** Groups the rows that `find` returns for a join key. The groups are in any order, and `having` is not applied. */
+  read(find: FindRows, run: Run, joinKey?: Key): Group[] {
+    const keys = this.#keyReaders;
     const groups: Group[] = [];
-    const add = (row?: Row): Group => {
-      const accumulators = grouping.measures.map(({ kind }) => create(kind));
-      return groups[groups.push({ key: keys.map((read) => read(row, run)), accumulators }) - 1]!;
-    };
+    const add = (row?: Row): Group => groups[groups.push(this.emptyGroup(this.keyOf(row!, run))) - 1]!;
     // A map for each key, whose values are the maps of the next key, or groups.
     const root = keys.length === 0 ? add() : new Map<unknown, unknown>();
-    find(run, lookup, undefined, Infinity, (row) => {
+    find(run, joinKey, undefined, Infinity, (row) => {
       let node: unknown = root;
       for (let i = 0; i < keys.length; i++) {
         const map = node as Map<unknown, unknown>;
@@ -125,9 +149,8 @@ export function compileGroups(
         node = map.get(id);
         if (node === undefined) map.set(id, (node = i === keys.length - 1 ? add(row) : new Map()));
       }
-      const { accumulators } = node as Group;
-      for (let i = 0; i < measured.length; i++) accumulators[i]!.add(measured[i]!(row, run), 1);
+      this.add(node as Group, row, run, 1);
     });
     return groups;
-  };
+  }
 }

@@ -3,7 +3,7 @@ import type { Key } from '../../codecs/keys/key.js';
 import { getOwn, setOwn } from '../../codecs/values/plain-data.js';
 import type { Selection } from '../checked-query.js';
 import { compileCondition } from './condition.js';
-import { compileGroups, groupRow } from './groups.js';
+import { Aggregation, groupRow } from './groups.js';
 import type { Read } from './plan-types.js';
 import { compileRead, type FindRows } from './read.js';
 import { compileLink, type Run } from './run.js';
@@ -20,12 +20,12 @@ export function compileRows(selection: Selection): FindRows {
   const { group, order } = selection;
   const find = compileRead(readOf(selection));
   if (group === undefined) return find;
-  const groupsOf = compileGroups(group, find);
+  const aggregation = new Aggregation(group);
   const having = compileCondition(group.having);
   const compare = compileOrder(order);
   const isAfter = compileAfter(order);
   return (run, key, after, limit = selection.limit) => {
-    const groups = groupsOf(run, key).map((one) => groupRow(group, one));
+    const groups = aggregation.read(find, run, key).map((one) => groupRow(group, one));
     const kept = groups.filter((row) => having(row) && (after === undefined || isAfter(row, after)));
     return firstRows(kept, compare, limit);
   };

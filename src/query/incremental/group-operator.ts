@@ -3,8 +3,8 @@ import { equalPlain } from '../../codecs/values/equality.js';
 import { protect } from '../../codecs/values/protect.js';
 import type { Column, Condition, Grouping, MeasureKind, Selection, Value } from '../checked-query.js';
 import { compileCondition } from '../engine/condition.js';
-import { accumulator, compileColumn, compileGroups, groupRow, type Accumulator, type Group } from '../engine/groups.js';
-import { compileRead } from '../engine/read.js';
+import { accumulator, Aggregation, groupRow, type Accumulator, type Group } from '../engine/groups.js';
+import { compileRead, type FindRows } from '../engine/read.js';
 import type { Run } from '../engine/run.js';
 import { idOfAll } from '../engine/values.js';
 import { Extreme } from './extreme.js';
@@ -24,17 +24,13 @@ interface GroupWindow extends Window {
   readonly groups: Map<unknown, LiveGroup>;
 }
 
-type Reader = (row: Row, run: Run) => unknown;
-
 /** Keeps all groups of a selection. A changed row is subtracted as it was before the batch, and added as it is now. */
 export class GroupOperator extends Operator<GroupWindow> {
   readonly identity: readonly string[];
   readonly #grouping: Grouping;
-  readonly #keys: readonly Reader[];
-  readonly #measures: readonly Reader[];
+  readonly #aggregation: Aggregation;
+  readonly #find: FindRows;
   readonly #having: (row: Row) => boolean;
-  readonly #kinds: readonly MeasureKind[];
-  readonly #readGroups: ReturnType<typeof compileGroups>;
 
   constructor(scope: Scope, selection: Selection, run: Run) {
     const { table, key, where, group } = selection;
@@ -47,16 +43,9 @@ export class GroupOperator extends Operator<GroupWindow> {
     );
     this.identity = keys.map(({ name }) => name);
     this.#grouping = group!;
-    this.#keys = keys.map(({ column }) => compileColumn(column));
-    const counted: Grouping['measures'] = [...measures, { name: '', kind: 'count' }];
-    this.#kinds = counted.map(({ kind }) => kind);
-    this.#measures = counted.map(({ column }) => compileColumn(column));
+    this.#aggregation = new Aggregation({ keys, measures: [...measures, { name: '', kind: 'count' }] }, reversible);
+    this.#find = compileRead({ table, key, where });
     this.#having = compileCondition(having);
-    this.#readGroups = compileGroups(
-      { keys, measures: counted, having },
-      compileRead({ table, key, where }),
-      reversible,
-    );
   }
 
   update(step: Step): Iterable<Window> {
@@ -80,7 +69,7 @@ export class GroupOperator extends Operator<GroupWindow> {
   }
 
   protected read(empty: Window, run: Run): GroupWindow {
-    const groups = this.#readGroups(run, empty.key).map(liveGroup);
+    const groups = this.#aggregation.read(this.#find, run, empty.key).map(liveGroup);
     const window = Object.assign(empty, { groups: new Map(groups.map((group) => [group.id, group])) });
     this.#publish(window, groups);
     return window;
@@ -91,15 +80,11 @@ export class GroupOperator extends Operator<GroupWindow> {
   }
 
   #add({ groups }: GroupWindow, row: Row, run: Run, sign: 1 | -1): LiveGroup {
-    const key = this.#keyOf(row, run);
-    const group = groups.get(idOfAll(key)) ?? liveGroup({ key, accumulators: this.#kinds.map(reversible) });
+    const key = this.#aggregation.keyOf(row, run);
+    const group = groups.get(idOfAll(key)) ?? liveGroup(this.#aggregation.emptyGroup(key));
     groups.set(group.id, group);
-    group.accumulators.forEach((one, i) => one.add(this.#measures[i]!(row, run), sign));
+    this.#aggregation.add(group, row, run, sign);
     return group;
-  }
-
-  #keyOf(row: Row, run: Run): readonly unknown[] {
-    return this.#keys.map((read) => read(row, run));
   }
 
   /** Reads the rows of the groups whose minimum or maximum is no longer known, all in one pass. */
@@ -115,10 +100,10 @@ export class GroupOperator extends Operator<GroupWindow> {
     );
     const read = compileRead({ table, key: fields, where: { kind: 'and', of: [where, ...narrowed] } });
     const rowsById = new Map(drained.map(({ id }): [unknown, Row[]] => [id, []]));
-    for (const row of read(run, key)) rowsById.get(idOfAll(this.#keyOf(row, run)))?.push(row);
+    for (const row of read(run, key)) rowsById.get(idOfAll(this.#aggregation.keyOf(row, run)))?.push(row);
     for (const { id, accumulators } of drained) {
       for (const [i, measure] of accumulators.entries())
-        if (isDrained(measure)) measure.refill(rowsById.get(id)!.map((row) => this.#measures[i]!(row, run)));
+        if (isDrained(measure)) measure.refill(rowsById.get(id)!.map((row) => this.#aggregation.inputOf(i, row, run)));
     }
   }
 

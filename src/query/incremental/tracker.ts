@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { Column, Condition, Link, Source } from '../checked-query.js';
-import { conjunctsOf } from '../engine/condition.js';
+import { conjunctsOf, linksOf } from '../engine/condition.js';
 import { compileColumn } from '../engine/groups.js';
 import { compileRead, compileTest } from '../engine/read.js';
 import { readerOf, type Run } from '../engine/run.js';
@@ -127,9 +127,4 @@ function trackLink(
     // Parents that are not in the new state were written by the batch, so they have been routed themselves.
     return rows.length === 0 ? [] : distinctKeys(rows, keyOf).flatMap((key) => readParents(step.after, key));
   };
-}
-
-function linksOf(condition: Condition): readonly Link[] {
-  if (condition.kind === 'has') return [condition.link];
-  return 'of' in condition ? [condition.of].flat().flatMap(linksOf) : [];
 }

@@ -1,6 +1,7 @@
 import { checkOptions, invalidDefinition, show } from '../../platform/errors.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
+import { namedShapes } from '../../codecs/shapes/named-shapes.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import type { Path } from '../checked-query.js';
 import { invalidQuery } from './errors.js';
@@ -34,9 +35,7 @@ export type Catalog = ReadonlyMap<string, TableScope>;
 /** @param stated further relations, by table and name */
 export function catalogOf(tables: readonly (readonly [string, TableDefinition])[], stated: unknown): Catalog {
   const all = tables.map(([name, { shape, primaryKey, references }]) => {
-    const named = new Map<string, Shape>();
-    collectNamed(shape, named);
-    const scope: TableScope = { ...scopeOf([shape], named), name, primaryKey, relations: new Map() };
+    const scope: TableScope = { ...scopeOf([shape], namedShapes(shape)), name, primaryKey, relations: new Map() };
     return { scope, references };
   });
   const catalog = new Map(all.map(({ scope }) => [scope.name, scope]));
@@ -90,17 +89,6 @@ export function lookUp<A>(known: ReadonlyMap<string, A> | undefined, what: strin
 export function unknownName(what: string, name: unknown, known: Iterable<string>, path: string): Error {
   const names = [...new Set(known)].join(', ');
   return invalidQuery(path, `there is no ${what} ${show(name)}${names && `: use ${names}`}`);
-}
-
-function collectNamed(shape: Shape, named: Map<string, Shape>): void {
-  if (shape.kind !== 'ref' && 'name' in shape) named.set(shape.name, shape);
-  const inner =
-    'fields' in shape
-      ? shape.fields.map((field) => field.shape)
-      : 'branches' in shape
-        ? shape.branches
-        : itemsOf(shape);
-  for (const one of inner) collectNamed(one, named);
 }
 
 function itemsOf(shape: Shape): readonly Shape[] {

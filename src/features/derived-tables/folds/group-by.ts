@@ -7,7 +7,7 @@ import type { Declared, Input, PrimaryKey, RowOf, Table, Tables } from '../../..
 import { codeOf } from '../definition/fold-indexes.js';
 import { readyMadeProjection, type FoldParameters } from '../definition/projection.js';
 import type { Projection } from '../definition/projection-types.js';
-import { addTo, totalOf, type Sum } from '../../../projections/views/exact-sum.js';
+import { addTo, sumOrAverage, type Sum } from '../../../projections/views/exact-sum.js';
 import { columns } from './fold-tables.js';
 import type { FoldedChange, FoldedTable, FoldTables, IndexesFor, KeyFields, Row } from './fold-tables.js';
 import {
@@ -198,9 +198,7 @@ class Groups {
     if (measure === 'max') return tx[this.#valuesOf(field)]!.last({ prefix })?.['value'] ?? null;
     const i = this.#nullable.indexOf(field);
     const values = (state['rows'] as number) - (i < 0 ? 0 : ((state[`n${i}`] ?? 0) as number));
-    if (values === 0) return null;
-    const total = totalOf(state[`s${this.#summed.indexOf(field)}`] as Sum);
-    return measure === 'sum' ? total : total / values;
+    return sumOrAverage(measure, state[`s${this.#summed.indexOf(field)}`] as Sum, values);
   }
 
   get #groups(): string {

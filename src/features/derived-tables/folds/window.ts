@@ -8,6 +8,7 @@ import { eventCodecOf } from '../../events/event.js';
 import { rowFields } from '../../../codecs/definitions/row-fields.js';
 import { plainTable } from '../../../codecs/definitions/table.js';
 import type { Table } from '../../../codecs/definitions/table-types.js';
+import { sumOrAverage } from '../../../projections/views/exact-sum.js';
 import { readyMadeProjection } from '../definition/projection.js';
 import type { FoldedBatch, Projection } from '../definition/projection-types.js';
 import type { FoldedTable, FoldTables, Row } from './fold-tables.js';
@@ -124,7 +125,7 @@ function addEvent(measures: readonly NamedMeasure[], data: Row, previous: Row = 
       const nulls = ((state[nullsOf(name)] ?? 0) as number) + (value === null ? 1 : 0);
       sums[sumOf(name)] = sum;
       if (nulls > 0) sums[nullsOf(name)] = nulls;
-      results[name] = nulls === rows ? null : sum / (rows - nulls);
+      results[name] = sumOrAverage(measure, sum, rows - nulls);
     } else if (value === null) results[name] = present;
     else if (measure === 'sum') results[name] = ((present ?? 0) as number) + (value as number);
     else {
