@@ -24,7 +24,7 @@ const PROGRAMS = [
   { entry: 'memoir/core', kBMax: 76, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
-    kBMax: 106,
+    kBMax: 107,
     prints: [0, 1],
     source: `
       import * as t from 'io-ts';
@@ -44,7 +44,7 @@ const PROGRAMS = [
   {
     entry: 'memoir/query',
     above: 'memoir/core',
-    kBMax: 18.5,
+    kBMax: 19.5,
     prints: [0, 1, 't1'],
     source: `
       import { queryOn } from 'memoir/query';

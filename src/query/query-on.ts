@@ -3,6 +3,7 @@ import { definitionOf } from '../codecs/definitions/table.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { isPlainObject } from '../codecs/values/plain-data.js';
 import type { Readers } from '../projections/views/view-types.js';
+import type { Selection } from './checked-query.js';
 import { readerOf } from './engine/run.js';
 import { catalogOf, lookUp, type Catalog } from './language/catalog.js';
 import type { OnParam } from './language/check-condition.js';
@@ -10,7 +11,7 @@ import { checkSelection } from './language/check-selection.js';
 import { invalidQuery } from './language/errors.js';
 import type { Condition, Findings, Flat, Options, Param, ParamsOf, Result } from './language/option-types.js';
 import type { Database, StatedRelations } from './language/schema-types.js';
-import { entriesOf, toData, type Fields, type QueryLimits } from './language/to-data.js';
+import { assertObject, toData, type Fields, type QueryLimits } from './language/to-data.js';
 import { createQuery, dataMembers, type Query } from './query.js';
 
 /** A query with parameters: a function from their values to a query. */
@@ -66,9 +67,10 @@ export interface UntypedQueryBuilder {
   parse(data: unknown, options?: ParseOptions): Query;
 }
 
+/** The defaults for a query that arrives as data. */
 const LIMITS = { depthMax: 24, valuesMax: 2000, charactersMax: 100_000 };
 
-/** The program's own queries may be of any size. The depth ends a cycle. */
+/** The program's own queries may be of any size. Only the depth is limited, to catch an object that contains itself. */
 const OWN_LIMITS = { depthMax: 200, valuesMax: Infinity, charactersMax: Infinity };
 
 const refuseParam: OnParam = (name, path) => {
@@ -100,12 +102,15 @@ export function queryOn<S extends Tables, const X extends StatedRelations<S> = R
   options: { readonly relations?: X } = {},
 ): QueryBuilder<S, X> {
   checkOptions('queryOn', options, ['relations']);
-  const definitions = entriesOf(tables, 'tables').map(([name]) => [name, definitionOf(name, tables[name]!)] as const);
+  assertObject(tables, 'tables');
+  const definitions = Object.entries<Tables[string]>(tables).map(
+    ([name, table]) => [name, definitionOf(name, table)] as const,
+  );
   return builderOf(catalogOf(definitions, options.relations ?? {})) as QueryBuilder<S, X>;
 }
 
 /**
- * As `queryOn`, for a program that has a store but not its definitions. Queries can name only the given tables.
+ * Returns a query builder for a program that has a store but not its definitions. Queries can name only these tables.
  *
  * @example
  * ```ts
@@ -124,44 +129,50 @@ export function queryOnView(view: object, tables: readonly string[], relations: 
 }
 
 function builderOf(catalog: Catalog): UntypedQueryBuilder {
-  function check(from: unknown, copied: unknown, onParam: OnParam) {
+  function check(from: unknown, options: unknown, onParam: OnParam): Selection {
     const table = lookUp(catalog, 'table', from, 'from');
-    const selection = checkSelection(table, copied, table.name, onParam);
-    return [selection, { from, ...(copied as object) }] as const;
+    return checkSelection(table, options, table.name, onParam);
   }
   function fromData(data: unknown, limits: Required<QueryLimits>, params: Fields = {}): Query {
-    entriesOf(params, 'params');
+    assertObject(params, 'params');
     const copied = toData(data, 'query', limits, params);
-    entriesOf(copied, 'query');
-    const { from, ...rest } = copied as Fields;
-    return createQuery(...check(from, rest, refuseParam));
+    assertObject(copied, 'query');
+    const { from, ...options } = copied;
+    // The check rewrites some options, so the data are put together after it.
+    const selection = check(from, options, refuseParam);
+    return createQuery(selection, { from, ...options });
   }
   function build(from: string, given: unknown = {}): unknown {
-    const params: unknown[] = [];
-    const [selection, data] = check(from, toData(given, from, OWN_LIMITS), (name) => params.push(name));
-    if (params.length === 0) return createQuery(selection, data);
-    const template = (values: unknown = {}): Query => {
-      if (isPlainObject(values)) return fromData(data, OWN_LIMITS, values);
-      const names = [...new Set(params)].join(', ');
+    const options = toData(given, from, OWN_LIMITS);
+    const paramNames = new Set<unknown>();
+    const selection = check(from, options, (name) => paramNames.add(name));
+    const data = { from, ...(options as Fields) };
+    if (paramNames.size === 0) return createQuery(selection, data);
+    const template = (params: unknown = {}): Query => {
+      if (isPlainObject(params)) return fromData(data, OWN_LIMITS, params);
+      const names = [...paramNames].join(', ');
       throw invalidQuery('params', `the query is a template: first call it with a plain object of ${names}`);
     };
     return Object.assign(template, dataMembers(data));
   }
-  function parse(data: unknown, given: ParseOptions = {}): Query {
-    checkOptions('parse', given, ['params', ...Object.keys(LIMITS)]);
-    const limitOf = (name: keyof QueryLimits): number => {
-      const limit: unknown = given[name] ?? LIMITS[name];
-      if (typeof limit === 'number' && limit > 0) return limit;
-      throw new MemoirError('OptionInvalid', `${name} must be a positive number, got ${show(limit)}`);
-    };
-    const depthMax = Math.min(limitOf('depthMax'), OWN_LIMITS.depthMax);
-    return fromData(
-      data,
-      { depthMax, valuesMax: limitOf('valuesMax'), charactersMax: limitOf('charactersMax') },
-      given.params,
-    );
+  function parse(data: unknown, options: ParseOptions = {}): Query {
+    checkOptions('parse', options, ['params', ...Object.keys(LIMITS)]);
+    return fromData(data, limitsOf(options), options.params);
   }
   return Object.assign(build, { parse }) as never;
+}
+
+function limitsOf(given: QueryLimits): Required<QueryLimits> {
+  const limitOf = (name: keyof QueryLimits): number => {
+    const limit: unknown = given[name] ?? LIMITS[name];
+    if (typeof limit === 'number' && limit > 0) return limit;
+    throw new MemoirError('OptionInvalid', `${name} must be a positive number, got ${show(limit)}`);
+  };
+  return {
+    depthMax: Math.min(limitOf('depthMax'), OWN_LIMITS.depthMax),
+    valuesMax: limitOf('valuesMax'),
+    charactersMax: limitOf('charactersMax'),
+  };
 }
 
 /**

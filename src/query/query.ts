@@ -90,7 +90,9 @@ export function createQuery(selection: Selection, data: unknown): Query {
     if (one || limit === 0 || limit === Infinity)
       throw invalidQuery(`${selection.table}.limit`, 'pages need a limit from 1');
     const run = new Run(view);
-    const found = find(run, [], after === undefined ? selection.after : readCursor(order, after), limit + 1);
+    const start = after === undefined ? selection.after : readCursor(order, after);
+    // One more row tells whether there is a next page.
+    const found = find(run, [], start, limit + 1);
     const rows = found.slice(0, limit).map((row) => resultOf(row, run));
     return found.length > limit ? { rows, next: cursorAfter(order, found[limit - 1]) } : { rows };
   }

@@ -28,6 +28,8 @@ export interface IndexDefinition {
   readonly sparse: boolean;
   /** True if rows with a null are left out, too. */
   readonly skipsNull?: boolean;
+  /** True if the strings in its keys are in lower case. */
+  readonly lower: boolean;
   /** Normalises a key part of a query as stored parts are, e.g. by lower-casing. */
   readonly fold: (part: KeyPart) => KeyPart;
   /** The row's keys without duplicates. Throws `MissingValue` or `KeyInvalid`; `place` is the index, for errors. */
@@ -84,6 +86,7 @@ export function compileIndex(name: string, spec: CheckedIndexSpec): IndexDefinit
     width,
     sparse: sparse !== false,
     skipsNull: sparse === 'null',
+    lower: spec.lower,
     fold,
     keysOf,
   };

@@ -66,6 +66,7 @@ export function primaryIndex({ primaryKey, isKeyImmutable }: TableDefinition, ke
     multi: false,
     width: primaryKey.length,
     sparse: false,
+    lower: false,
     fold: (part) => part,
     keysOf: (row, place) => [toKey(key(row), place)],
   };

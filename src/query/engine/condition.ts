@@ -1,5 +1,6 @@
 import { lowerCase } from '../../codecs/values/lower-case.js';
-import type { Comparison, Condition, Link, Membership } from '../checked-query.js';
+import type { Comparison, Condition, Link, Membership, Value } from '../checked-query.js';
+import { INEQUALITIES, isInequality, type Inequality } from './comparisons.js';
 import { compareValues, compilePath, idOf, typeOf } from './values.js';
 
 /** Tests a row. `context` is passed on to the tests of related rows. */
@@ -21,15 +22,9 @@ export function compileCondition<C = void>(condition: Condition, compileHas?: (l
   const compile = (inner: Condition): Test<C> => compileCondition(inner, compileHas);
   switch (condition.kind) {
     case 'and':
-    case 'or': {
-      const tests = condition.of.map(compile);
-      const decisive = condition.kind === 'or';
-      if (tests.length === 1) return tests[0]!;
-      return (row, context) => {
-        for (let i = 0; i < tests.length; i++) if (tests[i]!(row, context) === decisive) return decisive;
-        return !decisive;
-      };
-    }
+      return allOf(condition.of.map(compile));
+    case 'or':
+      return anyOf(condition.of.map(compile));
     case 'not': {
       const test = compile(condition.of);
       return (row, context) => !test(row, context);
@@ -51,40 +46,64 @@ export function compileCondition<C = void>(condition: Condition, compileHas?: (l
   }
 }
 
+function allOf<C>(tests: readonly Test<C>[]): Test<C> {
+  if (tests.length === 1) return tests[0]!;
+  return (row, context) => {
+    for (let i = 0; i < tests.length; i++) if (!tests[i]!(row, context)) return false;
+    return true;
+  };
+}
+
+function anyOf<C>(tests: readonly Test<C>[]): Test<C> {
+  if (tests.length === 1) return tests[0]!;
+  return (row, context) => {
+    for (let i = 0; i < tests.length; i++) if (tests[i]!(row, context)) return true;
+    return false;
+  };
+}
+
 /** Lower-cases a string as an index with `lower` does, and returns other values as they are. */
 export function lower<A>(value: A): A {
   return typeof value === 'string' ? (lowerCase(value) as A) : value;
 }
 
-function compileLeaf(condition: Membership | Comparison): (row: unknown) => boolean {
-  const exact = compilePath(condition.path);
-  const fold = <A>(value: A): A => (condition.ignoreCase === true ? lower(value) : value);
-  const read = condition.ignoreCase === true ? (row: unknown) => lower(exact(row)) : exact;
-  if (condition.kind === 'in') {
-    const values = condition.values.map(fold);
-    const [only] = values;
-    if (values.length === 1 && typeof only !== 'object' && !Number.isNaN(only)) return (row) => read(row) === only;
-    const ids = new Set(values.map(idOf));
-    return (row) => ids.has(idOf(read(row)));
-  }
+type ValueReader = (row: unknown) => unknown;
+
+function compileLeaf(condition: Membership | Comparison): Test<unknown> {
+  const ignoreCase = condition.ignoreCase === true;
+  const readExact = compilePath(condition.path);
+  const read: ValueReader = ignoreCase ? (row) => lower(readExact(row)) : readExact;
+  if (condition.kind === 'in') return compileIn(read, ignoreCase ? condition.values.map(lower) : condition.values);
   const { kind } = condition;
-  const given = fold(condition.value);
-  if (kind === 'startsWith' || kind === 'endsWith' || kind === 'contains') {
-    const method = kind === 'contains' ? 'includes' : kind;
-    return (row) => {
-      const value = read(row);
-      return typeof value === 'string' && value[method](given as string);
-    };
-  }
-  if (given === null || given === undefined || Number.isNaN(given)) return () => false;
-  const type = typeOf(given);
-  const sign = kind.startsWith('g') ? 1 : -1;
-  const isInclusive = kind.endsWith('e');
+  const operand = ignoreCase ? lower(condition.value) : condition.value;
+  if (isInequality(kind)) return compileInequality(read, kind, operand);
+  const method = kind === 'contains' ? 'includes' : kind;
+  return (row) => {
+    const value = read(row);
+    return typeof value === 'string' && value[method](operand as string);
+  };
+}
+
+function compileIn(read: ValueReader, values: readonly Value[]): Test<unknown> {
+  const [first] = values;
+  // `===` does not find Dates, bytes and NaN.
+  const isStrictlyComparable = typeof first !== 'object' && !Number.isNaN(first);
+  if (values.length === 1 && isStrictlyComparable) return (row) => read(row) === first;
+  const ids = new Set(values.map(idOf));
+  return (row) => ids.has(idOf(read(row)));
+}
+
+function compileInequality(read: ValueReader, kind: Inequality, bound: Value): Test<unknown> {
+  if (bound === null || bound === undefined || Number.isNaN(bound)) return () => false;
+  const type = typeOf(bound);
+  const { bounds, isInclusive } = INEQUALITIES[kind];
+  const isLowerBound = bounds === 'low';
   return (row) => {
     const value = read(row);
     if (typeOf(value) !== type || Number.isNaN(value)) return false;
-    const order = sign * compareValues(value, given);
-    return order > 0 || (isInclusive && order === 0);
+    const order = compareValues(value, bound);
+    if (order === 0) return isInclusive;
+    return isLowerBound ? order > 0 : order < 0;
   };
 }
 
@@ -94,7 +113,17 @@ export function conjunctsOf(condition: Condition): readonly Condition[] {
   return isAnd ? condition.of.flatMap(conjunctsOf) : [condition];
 }
 
+/** The links that a condition follows from its own row, without those that start from related rows. */
 export function linksOf(condition: Condition): readonly Link[] {
-  if (condition.kind === 'has') return [condition.link];
-  return 'of' in condition ? [condition.of].flat().flatMap(linksOf) : [];
+  switch (condition.kind) {
+    case 'has':
+      return [condition.link];
+    case 'and':
+    case 'or':
+      return condition.of.flatMap(linksOf);
+    case 'not':
+      return linksOf(condition.of);
+    default:
+      return [];
+  }
 }

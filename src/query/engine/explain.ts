@@ -1,44 +1,47 @@
 import { show } from '../../platform/errors.js';
-import type { Selection } from '../checked-query.js';
+import type { Grouping, OrderTerm, Selection } from '../checked-query.js';
 import { linksOf } from './condition.js';
+import { isSingleLookup, sortedTermsOf } from './index-scan.js';
 import { missingIndex } from './missing-index.js';
-import type { Plan, Read } from './plan-types.js';
+import type { IndexScan, Plan, Read } from './plan-types.js';
 import { planRead } from './planner.js';
-import { firstOf } from './read.js';
+import { existenceRead } from './read.js';
 import { readerOf } from './run.js';
 import { readOf } from './selection.js';
 
 /** The plan of a selection, a step in each line. The steps of related rows are indented. */
 export function explain(view: object, selection: Selection, label = ''): readonly string[] {
-  const { group, limit } = selection;
-  const columns = group === undefined ? [] : [...group.keys, ...group.measures];
-  const steps = [
-    ...columns.flatMap(
-      ({ name, column }) => column?.via.flatMap((link) => explainRead(view, firstOf(link), `${name}: `)) ?? [],
-    ),
-    ...(group?.keys.length ? [`group by ${group.keys.map(({ name }) => name).join(', ')}`] : []),
-    ...(limit === Infinity || selection.one ? [] : [`limit ${limit}`]),
-    ...selection.with.flatMap((included) => explain(view, included, `with ${included.name}: `)),
-  ];
+  const { group, limit, one } = selection;
+  const steps = group === undefined ? [] : explainGrouping(view, group);
+  if (limit !== Infinity && !one) steps.push(`limit ${limit}`);
+  for (const included of selection.with) steps.push(...explain(view, included, `with ${included.name}: `));
   return [...explainRead(view, readOf(selection), label), ...steps.map(indent)];
 }
 
+function explainGrouping(view: object, { keys, measures }: Grouping): string[] {
+  const steps: string[] = [];
+  for (const { name, column } of [...keys, ...measures])
+    for (const link of column?.via ?? []) steps.push(...explainRead(view, existenceRead(link), `${name}: `));
+  if (keys.length > 0) steps.push(`group by ${keys.map(({ name }) => name).join(', ')}`);
+  return steps;
+}
+
 function explainRead(view: object, read: Read, label: string): readonly string[] {
+  const { table, where, order = [] } = read;
   const plan = planRead(view, read);
-  const missing = missingIndex(read, plan, readerOf(view, read.table).statistics);
-  const unsorted = plan.kind === 'scan' && plan.isUnique && plan.prefixes.length === 1 ? [] : (read.order ?? []);
-  const isSorted = unsorted.length <= (plan.kind === 'scan' ? plan.sorted.length : 0);
-  const [first, ...rest] = explainPlan(view, read, plan);
-  const steps = [
-    ...linksOf(read.where).flatMap((link) =>
-      plan.kind === 'join' && plan.link === link ? [] : explainRead(view, firstOf(link), 'test '),
-    ),
-    ...(isSorted
-      ? []
-      : [`sort by ${unsorted.map((one) => one.path.join('.') + (one.descending ? ' desc' : '')).join(', ')}`]),
-    ...(missing === undefined ? [] : [`missing index on ${read.table}: ${missing}`]),
-  ];
-  return [`${label}${read.table}: ${first}`, ...rest, ...steps.map(indent)];
+  const [heading, ...details] = explainPlan(view, read, plan);
+  // The plan of a join already shows the link that it starts from.
+  const tested = linksOf(where).filter((link) => plan.kind !== 'join' || plan.link !== link);
+  const steps = tested.flatMap((link) => explainRead(view, existenceRead(link), 'test '));
+  const needsSort = sortedTermsOf(plan) < order.length && !isSingleLookup(plan);
+  if (needsSort) steps.push(`sort by ${order.map(explainTerm).join(', ')}`);
+  const missing = missingIndex(read, plan, readerOf(view, table).statistics);
+  if (missing !== undefined) steps.push(`missing index on ${table}: ${missing}`);
+  return [`${label}${table}: ${heading}`, ...details, ...steps.map(indent)];
+}
+
+function explainTerm({ path, descending }: OrderTerm): string {
+  return path.join('.') + (descending ? ' desc' : '');
 }
 
 function explainPlan(view: object, read: Read, plan: Plan): readonly string[] {
@@ -52,18 +55,23 @@ function explainPlan(view: object, read: Read, plan: Plan): readonly string[] {
       const related = explainRead(view, { table, where, key: [] }, 'start from ');
       return [...explainPlan(view, { ...read, key: from }, plan.lookup), ...related.map(indent)];
     }
-    case 'scan': {
-      const { index, prefixes, bounds, isUnique, reverse, rows } = plan;
-      const parts = [
-        ...(prefixes[0] ?? []).map((part) => ('at' in part ? `${read.key[part.at]} = ?` : show(part.value))),
-        ...Object.entries(bounds).map(([kind, value]) => `${kind} ${show(value)}`),
-      ];
-      const range = parts.length === 0 ? '' : ` [${parts.join(', ')}]`;
-      const more = prefixes.length > 1 ? ` and ${prefixes.length - 1} more` : '';
-      const count = isUnique || read.key.length > 0 ? '' : `, ${rows} entries`;
-      return [`${isUnique ? 'look up' : 'scan'} ${index}${range}${more}${reverse ? ' in reverse' : ''}${count}`];
-    }
+    case 'scan':
+      return [explainScan(read, plan)];
   }
+}
+
+function explainScan({ key }: Read, { index, prefixes, bounds, isUnique, reverse, rows }: IndexScan): string {
+  const [firstPrefix = []] = prefixes;
+  const range = [
+    ...firstPrefix.map((part) => ('at' in part ? `${key[part.at]} = ?` : show(part.value))),
+    ...Object.entries(bounds).map(([kind, value]) => `${kind} ${show(value)}`),
+  ];
+  let text = `${isUnique ? 'look up' : 'scan'} ${index}`;
+  if (range.length > 0) text += ` [${range.join(', ')}]`;
+  if (prefixes.length > 1) text += ` and ${prefixes.length - 1} more`;
+  if (reverse) text += ' in reverse';
+  const isCounted = !isUnique && key.length === 0;
+  return isCounted ? `${text}, ${rows} entries` : text;
 }
 
 function indent(line: string): string {

@@ -4,7 +4,7 @@ import { addTo, sumOrAverage, type Sum } from '../../projections/views/exact-sum
 import type { Column, Grouping, MeasureKind } from '../checked-query.js';
 import { compileRead, type FindRows } from './read.js';
 import { compileLink, type Run } from './run.js';
-import { compareValues, compilePath, idOf } from './values.js';
+import { compareValues, compilePath, idOf, withoutNegativeZero } from './values.js';
 
 /** Computes a measure of the values that are added. It skips nulls and missing values. */
 export interface Accumulator {
@@ -27,16 +27,19 @@ export interface Accumulator {
  * ```
  */
 export function accumulator(kind: MeasureKind): Accumulator {
-  return new Measured(kind);
+  return new MeasureAccumulator(kind);
 }
 
-class Measured implements Accumulator {
+/** One class for all kinds, so that the call of `add` for each row has a single target, which V8 can inline. */
+class MeasureAccumulator implements Accumulator {
   readonly #kind: MeasureKind;
+  /** The number of values. */
   #count = 0;
   #sum: Sum = 0;
   /** Replaces `#sum` if the values are bigints. */
   #bigSum: bigint | undefined;
   #extreme: unknown = null;
+  /** How often each value occurs, by its id. */
   #distinct: Map<unknown, number> | undefined;
 
   constructor(kind: MeasureKind) {
@@ -45,29 +48,64 @@ class Measured implements Accumulator {
 
   add(value: unknown, sign: 1 | -1): void {
     if (value === null || value === undefined) return;
-    const kind = this.#kind;
     this.#count += sign;
-    if (kind === 'sum' || kind === 'average') {
-      if (typeof value === 'bigint') this.#bigSum = (this.#bigSum ?? 0n) + BigInt(sign) * value;
-      else this.#sum = addTo(this.#sum, value as number, sign);
-    } else if (kind === 'countDistinct') {
-      const counts = (this.#distinct ??= new Map<unknown, number>());
-      const id = idOf(value);
-      const count = (counts.get(id) ?? 0) + sign;
-      if (count === 0) counts.delete(id);
-      else counts.set(id, count);
-    } else if (kind !== 'count') {
-      if (this.#count === 1 || compareValues(value, this.#extreme) < 0 === (kind === 'min')) this.#extreme = value;
+    switch (this.#kind) {
+      case 'count':
+        return;
+      case 'sum':
+      case 'average':
+        return this.#addToSum(value, sign);
+      case 'min':
+      case 'max':
+        return this.#keepIfExtreme(value);
+      case 'countDistinct':
+        return this.#countOccurrence(value, sign);
     }
   }
 
   result(): unknown {
-    const kind = this.#kind;
-    if (kind === 'count') return this.#count;
-    if (kind === 'countDistinct') return this.#distinct?.size ?? 0;
-    if (kind === 'min' || kind === 'max') return this.#extreme;
-    if (this.#bigSum === undefined || this.#count === 0) return sumOrAverage(kind, this.#sum, this.#count);
+    switch (this.#kind) {
+      case 'count':
+        return this.#count;
+      case 'sum':
+      case 'average':
+        return this.#sumOrAverage(this.#kind);
+      case 'min':
+      case 'max':
+        return this.#extreme;
+      case 'countDistinct':
+        return this.#distinct?.size ?? 0;
+    }
+  }
+
+  #addToSum(value: unknown, sign: 1 | -1): void {
+    if (typeof value === 'bigint') this.#bigSum = (this.#bigSum ?? 0n) + BigInt(sign) * value;
+    else this.#sum = addTo(this.#sum, value as number, sign);
+  }
+
+  #sumOrAverage(kind: 'sum' | 'average'): number | bigint | null {
+    if (this.#bigSum === undefined) return sumOrAverage(kind, this.#sum, this.#count);
+    if (this.#count === 0) return null;
     return kind === 'sum' ? this.#bigSum : Number(this.#bigSum) / this.#count;
+  }
+
+  #keepIfExtreme(value: unknown): void {
+    const isFirst = this.#count === 1;
+    if (isFirst || this.#isBetter(value)) this.#extreme = value;
+  }
+
+  /** Of equal values, such as 0 and −0, the minimum is the first and the maximum the last. */
+  #isBetter(value: unknown): boolean {
+    const order = compareValues(value, this.#extreme);
+    return this.#kind === 'min' ? order < 0 : order >= 0;
+  }
+
+  #countOccurrence(value: unknown, sign: 1 | -1): void {
+    this.#distinct ??= new Map();
+    const id = idOf(value);
+    const occurrences = (this.#distinct.get(id) ?? 0) + sign;
+    if (occurrences === 0) this.#distinct.delete(id);
+    else this.#distinct.set(id, occurrences);
   }
 }
 
@@ -82,27 +120,29 @@ export function compileColumn(column: Column | undefined): ColumnReader {
   const [link, ...via] = column.via;
   if (link !== undefined) {
     const find = compileRead({ ...link, limit: 1 });
-    const rest = compileColumn({ via, path: column.path });
-    return compileLink(link, (run, key) => rest(find(run, key)[0], run));
+    const readRest = compileColumn({ via, path: column.path });
+    return compileLink(link, (run, key) => readRest(find(run, key)[0], run));
   }
   const read = compilePath(column.path);
-  return (row) => {
-    const value = read(row) ?? null;
-    return value === 0 ? 0 : value;
-  };
-}
-
-export function groupRow({ keys, measures }: Grouping, { key, accumulators }: Group): Row {
-  const values = [...key, ...accumulators.map((one) => one.result())];
-  return Object.fromEntries([...keys, ...measures].map(({ name }, i) => [name, values[i]]));
+  return (row) => withoutNegativeZero(read(row) ?? null);
 }
 
 export interface Group {
   readonly key: readonly unknown[];
+  /** One for each measure. */
   readonly accumulators: readonly Accumulator[];
 }
 
-/** Assigns rows to groups, and computes the measures of those. */
+/** A group as a row, with its keys and the results of its measures by name. */
+export function groupRow({ keys, measures }: Grouping, { key, accumulators }: Group): Row {
+  const values = [...key, ...accumulators.map((measure) => measure.result())];
+  return Object.fromEntries([...keys, ...measures].map(({ name }, i) => [name, values[i]]));
+}
+
+/** Groups by the id of one part of their key: maps for the next part, or for the last part, the groups themselves. */
+type GroupTrie = Map<unknown, GroupTrie | Group>;
+
+/** Assigns rows to groups, and computes the measures of each group. */
 export class Aggregation {
   readonly #keyReaders: readonly ColumnReader[];
   readonly #valueReaders: readonly ColumnReader[];
@@ -136,21 +176,37 @@ export class Aggregation {
 
   /** Groups the rows that `find` returns for a join key. The groups are in any order, and `having` is not applied. */
   read(find: FindRows, run: Run, joinKey?: Key): Group[] {
-    const keys = this.#keyReaders;
-    const groups: Group[] = [];
-    const add = (row?: Row): Group => groups[groups.push(this.emptyGroup(this.keyOf(row!, run))) - 1]!;
-    // A map for each key, whose values are the maps of the next key, or groups.
-    const root = keys.length === 0 ? add() : new Map<unknown, unknown>();
+    const hasKeys = this.#keyReaders.length > 0;
+    const groups = hasKeys ? [] : [this.emptyGroup([])];
+    const trie: GroupTrie = new Map();
     find(run, joinKey, undefined, Infinity, (row) => {
-      let node: unknown = root;
-      for (let i = 0; i < keys.length; i++) {
-        const map = node as Map<unknown, unknown>;
-        const id = idOf(keys[i]!(row, run));
-        node = map.get(id);
-        if (node === undefined) map.set(id, (node = i === keys.length - 1 ? add(row) : new Map()));
-      }
-      this.add(node as Group, row, run, 1);
+      const group = hasKeys ? this.#findOrAddGroup(trie, groups, row, run) : groups[0]!;
+      this.add(group, row, run, 1);
     });
     return groups;
+  }
+
+  /** Looks up each part of the key by itself, so that a row of a known group needs no list or text for its key. */
+  #findOrAddGroup(trie: GroupTrie, groups: Group[], row: Row, run: Run): Group {
+    const readers = this.#keyReaders;
+    const last = readers.length - 1;
+    let level = trie;
+    for (let i = 0; i < last; i++) {
+      const id = idOf(readers[i]!(row, run));
+      let next = level.get(id) as GroupTrie | undefined;
+      if (next === undefined) {
+        next = new Map();
+        level.set(id, next);
+      }
+      level = next;
+    }
+    const id = idOf(readers[last]!(row, run));
+    let group = level.get(id) as Group | undefined;
+    if (group === undefined) {
+      group = this.emptyGroup(this.keyOf(row, run));
+      level.set(id, group);
+      groups.push(group);
+    }
+    return group;
   }
 }

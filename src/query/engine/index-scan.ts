@@ -1,13 +1,11 @@
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
-import { isKeyPart, type Key, type KeyPart } from '../../codecs/keys/key.js';
+import type { Key, KeyPart } from '../../codecs/keys/key.js';
 import { WITH_PRIMARY_KEY, type TableStatistics } from '../../projections/views/statistics.js';
-import type { Comparison, Condition, Membership, Path } from '../checked-query.js';
-import { conjunctsOf } from './condition.js';
-import type { IndexScan, PrefixPart, Read } from './plan-types.js';
+import { INEQUALITIES, isComparison, isInequality } from './comparisons.js';
+import { conditionsFor, isLowerCase, topLevelField, type ConditionsOn, type KeyCondition } from './index-coverage.js';
+import type { IndexScan, Plan, PrefixPart, Read } from './plan-types.js';
 import { idOf } from './values.js';
-
-type Leaf = Membership | Comparison;
 
 /** Lists in several fields of an index multiply. Beyond this many ranges, the later fields are left to the filter. */
 const RANGES_MAX = 1000;
@@ -18,147 +16,184 @@ const LOOKUP_RANGES_MAX = 64;
 /** Finding the start of a range takes about as long as reading this many rows. */
 const SEEK_COST = 4;
 
-/** The field of a path, if an index can have it. */
-export function fieldOf(path: Path): string | undefined {
-  return path.length === 1 ? path[0] : undefined;
-}
+type Indexes = TableStatistics['indexes'];
 
-/** The conditions that only values of keys can meet, and no missing ones. */
-export function leavesOf(conjuncts: readonly Condition[], skipsNull = false): readonly Leaf[] {
-  return conjuncts.filter((one): one is Leaf => {
-    if (one.kind === 'in') return one.values.every((value) => isKeyPart(value) && (value !== null || !skipsNull));
-    return 'value' in one && isKeyPart(one.value);
-  });
-}
-
-/** True if every row has a value in the field. */
-export function isRequired({ shape }: TableDefinition, name: string | undefined, skipsNull = false): boolean {
-  return (shape.kind === 'union' ? shape.branches : [shape]).every((branch) => {
-    const field = branch.kind === 'record' ? branch.fields.find((one) => one.name === name) : undefined;
-    return field?.optional === false && !(skipsNull ? /union|null|plain/ : /plain/).test(field.shape.kind);
-  });
-}
-
+/** A scan without its estimates. */
 type Scan = Omit<IndexScan, 'rows' | 'cost'>;
 
-/** The scans that can serve a read depend only on the indexes, so they are found once. Their sizes are not kept. */
-const known = new WeakMap<Read, WeakMap<object, readonly (Scan | undefined)[]>>();
+/** For each index, in the order of the list: its scan, or undefined if it cannot serve the read. */
+type Scans = readonly (Scan | undefined)[];
+
+/** The scans for a read depend only on the list of indexes, so they are found once. Estimates change with the rows. */
+const cachedScans = new WeakMap<Read, WeakMap<Indexes, Scans>>();
 
 /** Plans a scan of each index that can serve a read. */
 export function planScans(read: Read, table: TableStatistics): IndexScan[] {
-  const { indexes, definition } = table;
-  const byIndexes = known.get(read) ?? new WeakMap<object, readonly (Scan | undefined)[]>();
-  const scans = byIndexes.get(indexes) ?? indexes.map(({ plan }) => scanOf(plan, read, definition));
-  known.set(read, byIndexes.set(indexes, scans));
   const plans: IndexScan[] = [];
-  scans.forEach((scan, i) => {
+  scansFor(read, table).forEach((scan, i) => {
     if (scan === undefined) return;
     const { kind, index, prefixes, bounds, isUnique, reverse, sorted } = scan;
-    let rows = 0;
-    for (const prefix of prefixes) {
-      if (isUnique) rows++;
-      // The key is not known yet: assume that its first part leaves a hundredth, and each further one a fifth.
-      else if (read.key.length > 0) rows += table.rows / 20 / 5 ** prefix.length + 1;
-      else if (prefix.length + Object.keys(bounds).length === 0) rows = table.rows;
-      else rows += table.entries(indexes[i]!, rangeOf(keyFor(prefix, []), bounds));
-    }
+    const rows = estimateRows(scan, read, table, table.indexes[i]!);
     const cost = rows + SEEK_COST * prefixes.length;
     plans.push({ kind, index, prefixes, bounds, isUnique, reverse, sorted, rows, cost });
   });
   return plans;
 }
 
+function scansFor(read: Read, { indexes, definition }: TableStatistics): Scans {
+  let byIndexes = cachedScans.get(read);
+  if (byIndexes === undefined) {
+    byIndexes = new WeakMap();
+    cachedScans.set(read, byIndexes);
+  }
+  let scans = byIndexes.get(indexes);
+  if (scans === undefined) {
+    scans = indexes.map(({ plan }) => scanOf(plan, read, definition));
+    byIndexes.set(indexes, scans);
+  }
+  return scans;
+}
+
+function estimateRows(scan: Scan, read: Read, table: TableStatistics, index: Indexes[number]): number {
+  if (scan.isUnique) return scan.prefixes.length;
+  if (isFullScan(scan)) return table.rows;
+  let rows = 0;
+  for (const prefix of scan.prefixes) {
+    if (read.key.length > 0) rows += guessLookupRows(table.rows, prefix.length);
+    else rows += table.entries(index, rangeOf(keyFor(prefix, []), scan.bounds));
+  }
+  return rows;
+}
+
+/** The key is not known yet: assume that its first part leaves a hundredth of the rows, and each other one a fifth. */
+function guessLookupRows(tableRows: number, prefixLength: number): number {
+  return tableRows / 20 / 5 ** prefixLength + 1;
+}
+
+/** True if a scan has one range, which is the whole index. */
+export function isFullScan({ prefixes, bounds }: Scan): boolean {
+  return prefixes[0]?.length === 0 && Object.keys(bounds).length === 0;
+}
+
+/** True if a plan looks up one key of a unique index, and so finds one row at most. */
+export function isSingleLookup(plan: Plan): plan is IndexScan & { readonly isUnique: true } {
+  return plan.kind === 'scan' && plan.isUnique && plan.prefixes.length === 1;
+}
+
+/** The number of leading terms of the read's order that each range of a plan is sorted by. */
+export function sortedTermsOf(plan: Plan): number {
+  return plan.kind === 'scan' ? plan.sorted.length : 0;
+}
+
 /** Undefined if the index may lack rows of the read, or does not begin with its key. */
 function scanOf(index: IndexDefinition, read: Read, table: TableDefinition): Scan | undefined {
-  const { name, kind, named, unique, fold } = index;
-  const leaves = leavesByField(index, read, table);
-  if (leaves === undefined) return undefined;
-  const isLower = fold('A') !== 'A';
-  const isEach = kind === 'each';
-  const usable = (field: string | undefined): readonly Leaf[] =>
-    leaves(field).filter((one) => (isLower ? one.kind === 'in' || one.kind === 'startsWith' : !one.ignoreCase));
-  const keyFields = isLower || isEach ? [] : read.key;
-  const { prefixes, length } = prefixesOf(index, keyFields, usable);
-  if (!read.key.every((field, at) => named.slice(0, length).includes(field) && keyFields.indexOf(field) === at))
-    return undefined;
-  // Entries with equal keys are in the order of the primary key.
-  const parts = [...named, ...(isLower || kind === 'primaryKey' ? [] : table.primaryKey)];
-  const isUnique = unique && length === named.length;
-  const bounds = boundsOf(isUnique || (isEach && length > 0) || length === parts.length ? [] : usable(parts[length]));
+  const { name, kind, named, unique } = index;
+  const conditionsOn = conditionsFor(index, read, table);
+  if (conditionsOn === undefined) return undefined;
+  if (read.key.length > 0 && !canLookUp(index, read.key)) return undefined;
+  const usableOn: ConditionsOn = (field) => conditionsOn(field).filter((condition) => fitsCase(index, condition));
 
-  const order = orderOf(read, isLower ? [] : isEach ? [undefined, ...parts.slice(1)] : parts, length);
-  return { kind: 'scan', index: name, prefixes, bounds, isUnique, ...order };
+  const { prefixes, prefixLength } = prefixesOf(index, read.key, usableOn);
+  const fixedFields = named.slice(0, prefixLength);
+  if (!read.key.every((field) => fixedFields.includes(field))) return undefined;
+  const isUnique = unique && prefixLength === named.length;
+
+  // Entries with equal keys are in the order of the primary key, so a range can continue into its fields.
+  const entryFields = kind === 'primaryKey' || isLowerCase(index) ? named : [...named, ...table.primaryKey];
+  // The conditions for an `each` index are on the element, so they cannot bound the primary key that follows it.
+  const boundedField = (kind === 'each' ? named : entryFields)[prefixLength];
+  const bounds = isUnique || boundedField === undefined ? {} : boundsOf(usableOn(boundedField));
+
+  const { sorted, reverse } = orderOf(read, sortFieldsOf(index, entryFields), prefixLength);
+  return { kind: 'scan', index: name, prefixes, bounds, isUnique, sorted, reverse };
 }
 
-/** The conditions on each field of an index. Undefined if they do not rule out the rows that the index lacks. */
-function leavesByField(
-  { kind, named, partial, sparse, skipsNull }: IndexDefinition,
-  { where, key }: Read,
-  table: TableDefinition,
-): ((field: string | undefined) => readonly Leaf[]) | undefined {
-  if (partial) return undefined;
-  const conjuncts = conjunctsOf(where);
-  if (kind === 'each') {
-    // Different elements may meet two conditions, so only one of them can narrow the range.
-    const found = conjuncts
-      .map((one) => (one.kind === 'some' && fieldOf(one.path) === named[0] ? conjunctsOf(one.where) : []))
-      .map((inner) => leavesOf(inner, skipsNull).filter(({ path }) => path.length === 0))
-      .find((inner) => inner.length > 0);
-    return found && (() => found);
-  }
-  const all = leavesOf(conjuncts, skipsNull);
-  const on = (field: string | undefined): readonly Leaf[] => all.filter(({ path }) => fieldOf(path) === field);
-  const isPresent = (field: string): boolean =>
-    key.includes(field) || on(field).length > 0 || isRequired(table, field, skipsNull);
-  return kind === 'primaryKey' || (kind === 'on' && (!sparse || named.every(isPresent))) ? on : undefined;
+/** The executor does not test rows against the key, so the index must compare each of its values exactly. */
+function canLookUp(index: IndexDefinition, key: readonly string[]): boolean {
+  const repeatsField = new Set(key).size < key.length;
+  return index.kind !== 'each' && !isLowerCase(index) && !repeatsField;
 }
 
-function prefixesOf(
-  { named, fold }: IndexDefinition,
-  key: readonly string[],
-  leaves: (field: string) => readonly Leaf[],
-): { readonly prefixes: IndexScan['prefixes']; readonly length: number } {
+/** Lower-casing keeps equal strings equal and a prefix a prefix, but it does not keep the order of strings. */
+function fitsCase(index: IndexDefinition, { kind, ignoreCase }: KeyCondition): boolean {
+  return isLowerCase(index) ? kind === 'in' || kind === 'startsWith' : !ignoreCase;
+}
+
+interface Prefixes {
+  readonly prefixes: IndexScan['prefixes'];
+  /** The number of parts in each. It is also known if an empty list leaves no prefix. */
+  readonly prefixLength: number;
+}
+
+/** All combinations of the values that the key and the conditions allow in the leading fields of an index. */
+function prefixesOf(index: IndexDefinition, key: readonly string[], conditionsOn: ConditionsOn): Prefixes {
   let prefixes: IndexScan['prefixes'] = [[]];
-  let length = 0;
-  for (const field of named) {
-    let parts: readonly PrefixPart[] = [{ at: key.indexOf(field) }];
-    if (!key.includes(field)) {
-      const lists = leaves(field).flatMap((one) => (one.kind === 'in' ? [one.values as Key] : []));
-      const values = lists.sort((a, b) => a.length - b.length)[0]?.map(fold);
-      if (values === undefined) break;
-      parts = [...new Map(values.map((value) => [idOf(value), { value }])).values()];
-    }
-    const rangesMax = key.length > 0 ? LOOKUP_RANGES_MAX : prefixes.length > 1 ? RANGES_MAX : Infinity;
-    if (parts.length > 1 && prefixes.length * parts.length > rangesMax) break;
-    prefixes = prefixes.flatMap((prefix) => parts.map((part) => [...prefix, part]));
-    length++;
+  let prefixLength = 0;
+  for (const field of index.named) {
+    const choices = key.includes(field) ? [{ at: key.indexOf(field) }] : allowedValues(index, conditionsOn(field));
+    if (choices === undefined) break;
+    const multiplies = choices.length > 1;
+    if (multiplies && prefixes.length * choices.length > rangesMax(key, prefixes.length)) break;
+    prefixes = prefixes.flatMap((prefix) => choices.map((choice) => [...prefix, choice]));
+    prefixLength++;
   }
-  return { prefixes, length };
+  return { prefixes, prefixLength };
 }
 
-function boundsOf(leaves: readonly Leaf[]): IndexScan['bounds'] {
+/** The distinct values of the shortest `in` list, as the index stores them. Undefined if there is no such list. */
+function allowedValues({ fold }: IndexDefinition, conditions: readonly KeyCondition[]): PrefixPart[] | undefined {
+  const lists = conditions.filter((condition) => condition.kind === 'in').map(({ values }) => values as Key);
+  const [shortest] = lists.sort((a, b) => a.length - b.length);
+  if (shortest === undefined) return undefined;
+  const byId = new Map(shortest.map(fold).map((value) => [idOf(value), { value }]));
+  return [...byId.values()];
+}
+
+function rangesMax(key: readonly string[], rangesSoFar: number): number {
+  if (key.length > 0) return LOOKUP_RANGES_MAX;
+  // One list gives no more ranges than the query has values.
+  return rangesSoFar > 1 ? RANGES_MAX : Infinity;
+}
+
+/** The first lower bound, the first upper bound and the first `startsWith` among the conditions on a field. */
+function boundsOf(conditions: readonly KeyCondition[]): IndexScan['bounds'] {
+  const comparisons = conditions.filter(isComparison);
+  const low = comparisons.find(({ kind }) => isInequality(kind) && INEQUALITIES[kind].bounds === 'low');
+  const high = comparisons.find(({ kind }) => isInequality(kind) && INEQUALITIES[kind].bounds === 'high');
+  const start = comparisons.find(({ kind }) => kind === 'startsWith');
   const bounds: Record<string, KeyPart> = {};
-  for (const kinds of [/^gt/, /^lt/, /^starts/]) {
-    const leaf = leaves.find(({ kind }) => kinds.test(kind)) as Comparison | undefined;
-    if (leaf !== undefined) bounds[leaf.kind] = leaf.value as KeyPart;
-  }
-  // Nulls come first, and are less than nothing.
-  return ('lt' in bounds || 'lte' in bounds) && !('gte' in bounds) ? { gt: null, ...bounds } : bounds;
+  // Nulls come first in an index, but meet no comparison: skip them.
+  if (low === undefined && high !== undefined) bounds['gt'] = null;
+  for (const bound of [low, high, start]) if (bound !== undefined) bounds[bound.kind] = bound.value as KeyPart;
+  return bounds;
 }
 
-/** The leading terms of the order that a range has, if the first `length` of its key's parts are fixed. */
-function orderOf(
-  { order = [] }: Read,
-  parts: readonly (string | undefined)[],
-  length: number,
-): Pick<IndexScan, 'sorted' | 'reverse'> {
-  const free = [...new Set(parts)].filter((part) => parts.indexOf(part) >= length);
+/** For each part of an entry, the field that it sorts rows by. Undefined for an element, which is not a field. */
+type SortFields = readonly (string | undefined)[];
+
+function sortFieldsOf(index: IndexDefinition, entryFields: readonly string[]): SortFields {
+  if (isLowerCase(index)) return [];
+  return index.kind === 'each' ? [undefined, ...entryFields.slice(1)] : entryFields;
+}
+
+/** The leading terms of a read's order that each range is sorted by, and the direction in which to scan for that. */
+function orderOf({ order = [] }: Read, fields: SortFields, prefixLength: number): Pick<Scan, 'sorted' | 'reverse'> {
+  const varying = [...new Set(fields)].filter((field) => fields.indexOf(field) >= prefixLength);
   const sorted: number[] = [];
   let reverse: boolean | undefined;
   for (const { path, descending } of order) {
-    const at = path.length === 1 ? parts.indexOf(path[0]) : -1;
-    if (at < 0 || (at >= length && (free.shift() !== path[0] || (reverse ??= descending) !== descending))) break;
-    sorted.push(at);
+    const field = topLevelField(path);
+    if (field === undefined || !fields.includes(field)) break;
+    const position = fields.indexOf(field);
+    // A field of the prefix has one value in a range, so it fits any place and direction. The others must come in the
+    // order of the index, and all in one direction.
+    if (position >= prefixLength) {
+      const next = varying.shift();
+      if (field !== next) break;
+      reverse ??= descending;
+      if (descending !== reverse) break;
+    }
+    sorted.push(position);
   }
   return { sorted, reverse: reverse ?? false };
 }
@@ -168,8 +203,9 @@ export function keyFor(prefix: readonly PrefixPart[], key: Key): KeyPart[] {
   return prefix.map((part) => ('at' in part ? key[part.at]! : part.value));
 }
 
+/** The argument of `scan` for a prefix, and for bounds on the part that follows it. */
 export function rangeOf(prefix: Key, bounds: IndexScan['bounds']): Record<string, unknown> {
   const range: Record<string, unknown> = { prefix, [WITH_PRIMARY_KEY]: true };
-  for (const kind in bounds) range[kind] = [...prefix, bounds[kind as 'gt']];
+  for (const kind in bounds) range[kind] = [...prefix, bounds[kind as keyof typeof bounds]];
   return range;
 }

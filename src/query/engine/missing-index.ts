@@ -1,54 +1,118 @@
+import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { TableStatistics } from '../../projections/views/statistics.js';
+import { isInequality } from './comparisons.js';
 import { conjunctsOf } from './condition.js';
-import { fieldOf, isRequired, leavesOf } from './index-scan.js';
+import { elementConditionsOf, isLowerCase, isRequired, keyConditionsOf, topLevelField } from './index-coverage.js';
+import type { KeyCondition } from './index-coverage.js';
+import { isFullScan } from './index-scan.js';
 import type { Plan, Read } from './plan-types.js';
 
-/**
- * The definition of the index that a read lacks, as source text: the fields that are compared for equality, followed
- * by those of the order, or else by one that has a range. Undefined if the plan is as good as an index can make it.
- */
-export function missingIndex(read: Read, plan: Plan, { definition, indexes }: TableStatistics): string | undefined {
-  if (plan.kind === 'join' || plan.kind === 'union' || (plan.kind === 'scan' && plan.isUnique)) return undefined;
-  const conjuncts = conjunctsOf(read.where);
-  const leaves = leavesOf(conjuncts).filter(({ path }) => path.length === 1);
-  const fieldsWith = (kinds: RegExp, ignoreCase = false): string[] =>
-    leaves.filter((one) => kinds.test(one.kind) && !one.ignoreCase !== ignoreCase).map(({ path }) => path[0]!);
-  const equal = new Set([...read.key, ...fieldsWith(/^in$/)]);
-  const ranged = fieldsWith(/^[gl]t|^starts/);
-  const terms = (read.order ?? []).filter(({ path }) => !equal.has(fieldOf(path)!));
-  const end = terms.findIndex(({ path, descending }) => {
-    const isPresent = isRequired(definition, fieldOf(path)) || ranged.includes(fieldOf(path)!);
-    return !isPresent || descending !== terms[0]!.descending;
-  });
-  const ordered = terms.slice(0, end < 0 ? undefined : end).map(({ path }) => path[0]!);
-  // Every index ends with the primary key.
-  const { primaryKey } = definition;
-  const tail = primaryKey.filter((field) => !equal.has(field));
-  if (String(ordered.slice(-tail.length)) === String(tail)) ordered.length -= tail.length;
-  const next = ordered.length > 0 ? ordered : ranged.filter((field) => !equal.has(field)).slice(0, 1);
-  const fields = [...equal, ...next];
-  const isServed = indexes.some(({ plan: { kind, named, partial, sparse, fold } }) => {
-    const parts = [...named, ...primaryKey];
-    const isWhole = !partial && (!sparse || named.every((one) => fields.includes(one) || isRequired(definition, one)));
-    const fits = fields.every((field, i) => (i < equal.size ? equal.has(named[i]!) : parts[i] === field));
-    const hasCase = fold('A') === 'A' || next.length + read.key.length === 0;
-    return (kind === 'on' || kind === 'primaryKey') && isWhole && fits && hasCase;
-  });
-  const options = (names: readonly string[]): string =>
-    names.every((name) => isRequired(definition, name)) ? '' : ', sparse: true';
-  if (!isServed) return options(fields) === '' ? listOf(fields) : `{ on: ${listOf(fields)}${options(fields)} }`;
-  if (plan.kind === 'hash' || plan.prefixes[0]?.length !== 0 || Object.keys(plan.bounds).length > 0) return undefined;
-  const lower = fieldsWith(/^in$|^starts/, true).slice(0, 1);
-  const [each] = conjuncts.flatMap((one) => {
-    const inner = one.kind === 'some' ? leavesOf(conjunctsOf(one.where)) : [];
-    const isExact = inner.some(({ kind, path, ignoreCase }) => kind === 'in' && path.length === 0 && !ignoreCase);
-    return one.kind === 'some' && isExact ? (fieldOf(one.path) ?? []) : [];
-  });
-  if (each !== undefined && !indexes.some((one) => one.plan.kind === 'each' && one.plan.named[0] === each))
-    return `{ each: '${each}'${options([each])} }`;
-  if (lower.length > 0 && !indexes.some((one) => one.plan.fold('A') !== 'A' && one.plan.named[0] === lower[0]))
-    return `{ on: ${listOf(lower)}, lower: true${options(lower)} }`;
+/** The fields of the best ordinary index for a read. */
+interface IdealIndex {
+  /** Those that are compared for equality. They come first, in any order. */
+  readonly equal: readonly string[];
+  /** Those of the order, or else one that has a range. */
+  readonly following: readonly string[];
+}
+
+/** The definition of the index that a read lacks, as source text. Undefined if no index would improve the plan. */
+export function missingIndex(read: Read, plan: Plan, table: TableStatistics): string | undefined {
+  if (plan.kind === 'join' || plan.kind === 'union') return undefined;
+  if (plan.kind === 'scan' && plan.isUnique) return undefined;
+  const { definition, indexes } = table;
+  const ideal = idealIndex(read, definition);
+  if (!indexes.some((index) => isAsGood(index.plan, ideal, read, definition))) {
+    const fields = [...ideal.equal, ...ideal.following];
+    const sparse = sparseOption(fields, definition);
+    return sparse === '' ? listOf(fields) : `{ on: ${listOf(fields)}${sparse} }`;
+  }
+  if (plan.kind === 'scan' && isFullScan(plan)) return missingEachIndex(read, table) ?? missingLowerIndex(read, table);
   return undefined;
+}
+
+function idealIndex(read: Read, table: TableDefinition): IdealIndex {
+  const exact = fieldConditionsOf(read).filter(({ ignoreCase }) => !ignoreCase);
+  const listed = exact.filter(({ kind }) => kind === 'in').map(fieldOf);
+  const ranged = exact.filter(({ kind }) => isInequality(kind) || kind === 'startsWith').map(fieldOf);
+  const equal = [...new Set([...read.key, ...listed])];
+  const isInEveryMatch = (field: string): boolean => isRequired(table, field) || ranged.includes(field);
+  // Every index ends with the primary key, so its definition need not name that.
+  const implied = table.primaryKey.filter((field) => !equal.includes(field));
+  const ordered = withoutSuffix(orderFieldsOf(read, equal, isInEveryMatch), implied);
+  if (ordered.length > 0) return { equal, following: ordered };
+  return { equal, following: ranged.filter((field) => !equal.includes(field)).slice(0, 1) };
+}
+
+/** The leading fields of a read's order that one scan can give. Those in `equal` are fixed, and so are left out. */
+function orderFieldsOf(read: Read, equal: readonly string[], isInEveryMatch: (field: string) => boolean): string[] {
+  const fields: string[] = [];
+  let reverse: boolean | undefined;
+  for (const { path, descending } of read.order ?? []) {
+    const field = topLevelField(path);
+    if (field === undefined) break;
+    if (equal.includes(field)) continue;
+    reverse ??= descending;
+    if (descending !== reverse || !isInEveryMatch(field)) break;
+    fields.push(field);
+  }
+  return fields;
+}
+
+function withoutSuffix(fields: readonly string[], suffix: readonly string[]): readonly string[] {
+  const start = fields.length - suffix.length;
+  const hasSuffix = start >= 0 && suffix.every((field, i) => fields[start + i] === field);
+  return hasSuffix ? fields.slice(0, start) : fields;
+}
+
+/** True if an existing index serves a read as well as the ideal one. */
+function isAsGood(index: IndexDefinition, ideal: IdealIndex, read: Read, table: TableDefinition): boolean {
+  const { kind, named, partial, sparse } = index;
+  const { equal, following } = ideal;
+  if ((kind !== 'on' && kind !== 'primaryKey') || partial) return false;
+  const isInEveryMatch = (field: string): boolean =>
+    equal.includes(field) || following.includes(field) || isRequired(table, field);
+  if (sparse && !named.every(isInEveryMatch)) return false;
+  const needsExactCase = following.length > 0 || read.key.length > 0;
+  if (needsExactCase && isLowerCase(index)) return false;
+  const beginsWithEqual = equal.every((_, i) => equal.includes(named[i]!));
+  const nextFields = [...named, ...table.primaryKey].slice(equal.length);
+  return beginsWithEqual && following.every((field, i) => nextFields[i] === field);
+}
+
+/** An index on the elements of the first array in which the read looks for given values. */
+function missingEachIndex(read: Read, { definition, indexes }: TableStatistics): string | undefined {
+  const isExactList = ({ kind, ignoreCase }: KeyCondition): boolean => kind === 'in' && !ignoreCase;
+  const [field] = conjunctsOf(read.where)
+    .filter((part) => part.kind === 'some')
+    .filter((some) => some.path.length === 1 && elementConditionsOf(some).some(isExactList))
+    .map(fieldOf);
+  if (field === undefined) return undefined;
+  if (indexes.some(({ plan }) => plan.kind === 'each' && plan.named[0] === field)) return undefined;
+  return `{ each: '${field}'${sparseOption([field], definition)} }`;
+}
+
+/** An index in lower case on the first field that the read compares with `ignoreCase`. */
+function missingLowerIndex(read: Read, { definition, indexes }: TableStatistics): string | undefined {
+  const [field] = fieldConditionsOf(read)
+    .filter(({ kind, ignoreCase }) => ignoreCase && (kind === 'in' || kind === 'startsWith'))
+    .map(fieldOf);
+  if (field === undefined) return undefined;
+  if (indexes.some(({ plan }) => isLowerCase(plan) && plan.named[0] === field)) return undefined;
+  return `{ on: ${listOf([field])}, lower: true${sparseOption([field], definition)} }`;
+}
+
+/** The key conditions of a read that are on whole fields. */
+function fieldConditionsOf({ where }: Read): readonly KeyCondition[] {
+  return keyConditionsOf(conjunctsOf(where)).filter(({ path }) => path.length === 1);
+}
+
+function fieldOf({ path }: Pick<KeyCondition, 'path'>): string {
+  return path[0]!;
+}
+
+function sparseOption(fields: readonly string[], table: TableDefinition): string {
+  return fields.every((field) => isRequired(table, field)) ? '' : ', sparse: true';
 }
 
 function listOf(fields: readonly string[]): string {

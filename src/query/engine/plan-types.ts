@@ -1,3 +1,17 @@
+// The contract between the planner (planner.ts, index-scan.ts) and the executor (read.ts).
+//
+// The planner guarantees:
+// - A plan yields ranges of rows. Together they hold every row that meets the condition of the read and has its key.
+//   They hold no row with another key, but may hold rows that do not meet the condition, and they may overlap.
+// - Only a scan promises an order, and only within each range: by the first `sorted.length` terms of the read's order.
+// - A read that has a key gets a scan whose prefixes contain the whole key, or else a hash lookup.
+// - Planning reads statistics, never rows. Estimates decide which plan is chosen, but every plan gives the same rows.
+//
+// The executor must:
+// - use a plan only on the view that it was made for, because another view may have other indexes;
+// - test each row against the whole condition, and drop rows that an earlier range has yielded;
+// - apply the cursor and the limit, and sort unless there is one range and it has the whole order.
+
 import type { KeyPart } from '../../codecs/keys/key.js';
 import type { Link, OrderTerm, Source } from '../checked-query.js';
 
@@ -7,7 +21,7 @@ export interface Read extends Source {
   readonly limit?: number;
 }
 
-/** How to find the rows of a read. It may find more: the executor tests each row against the whole condition. */
+/** How to find the rows of a read. It may find other rows too. */
 export type Plan = IndexScan | Union | ReverseJoin | HashLookup;
 
 interface Estimate {

@@ -1,12 +1,19 @@
 import type { TableStatistics } from '../../projections/views/statistics.js';
 import { ALWAYS, type Condition, type Link } from '../checked-query.js';
 import { conjunctsOf } from './condition.js';
-import { planScans } from './index-scan.js';
-import type { Plan, Read } from './plan-types.js';
+import { planScans, sortedTermsOf } from './index-scan.js';
+import type { IndexScan, Plan, Read, ReverseJoin, Union } from './plan-types.js';
 import { readerOf } from './run.js';
 
 /** The share of rows that is assumed to meet a condition which no index can count. */
 const SELECTIVITY = 0.1;
+
+/** Costs are in rows read. These are the costs of sorting one row, and of looking up one key of a join. */
+const SORT_COST = 2;
+const LOOKUP_COST = 2;
+
+/** A scan that has only the first terms of the order reads on through the rows that tie: about this many times more. */
+const TIES_FACTOR = 4;
 
 /**
  * Chooses the cheapest way to read rows, by the numbers of entries in the ranges of the view's indexes. It reads no
@@ -26,44 +33,61 @@ const SELECTIVITY = 0.1;
 export function planRead(view: object, read: Read): Plan {
   const table = readerOf(view, read.table).statistics;
   const plans: Plan[] = planScans(read, table);
-  if (read.key.length === 0)
-    for (const part of conjunctsOf(read.where)) plans.push(...planPart(view, read, part, table));
+  if (read.key.length === 0) {
+    for (const part of conjunctsOf(read.where)) {
+      if (part.kind === 'or') plans.push(planUnion(view, read, part.of));
+      if (part.kind === 'has') plans.push(...planJoin(view, read, part.link, table));
+    }
+  }
   if (plans.length === 0) return { kind: 'hash', cost: table.rows, rows: table.rows * SELECTIVITY };
+  return cheapest(plans, read);
+}
+
+/** The first of the cheapest plans, with a cost that includes the order and the limit of the read. */
+function cheapest(plans: readonly Plan[], read: Read): Plan {
+  // Each plan finds all matching rows, so the smallest estimate is the closest.
   const matches = plans.reduce((fewest, { rows }) => Math.min(fewest, rows), Infinity);
   const costs = plans.map((plan) => costOf(plan, read, matches));
-  const best = costs.reduce((found, cost, i) => (cost < costs[found]! ? i : found), 0);
+  let best = 0;
+  for (let i = 1; i < costs.length; i++) if (costs[i]! < costs[best]!) best = i;
   return { ...plans[best]!, cost: costs[best]! };
 }
 
-/** The cost with order and limit. @param matches the estimated number of rows that meet the condition */
+/** @param matches the estimated number of rows that meet the condition */
 function costOf(plan: Plan, { order = [], limit = Infinity }: Read, matches: number): number {
-  const sorted = plan.kind === 'scan' ? plan.sorted : [];
-  const prefixes = plan.kind === 'scan' ? plan.prefixes : [[]];
-  const isSorted = sorted.length === order.length;
-  const stopsEarly = isSorted || sorted.some((at) => at >= (prefixes[0]?.length ?? 0));
-  // A scan that has only the first terms of the order also reads the rows that tie with the last one.
-  const wanted = (limit + 1) * Math.max(prefixes.length, 1) * (isSorted ? 1 : 4);
-  const share = stopsEarly ? Math.min(1, wanted / matches) : 1;
-  const sorting = isSorted && (prefixes.length === 1 || order.length === 0) ? 0 : 2 * matches;
-  return plan.cost - plan.rows + share * (plan.rows + sorting);
+  const ranges = plan.kind === 'scan' ? plan.prefixes.length : 1;
+  const isEachRangeSorted = sortedTermsOf(plan) === order.length;
+  const stopsEarly = isEachRangeSorted || (plan.kind === 'scan' && isSortedPastPrefix(plan));
+  const matchesNeeded = (limit + 1) * Math.max(ranges, 1) * (isEachRangeSorted ? 1 : TIES_FACTOR);
+  const shareRead = stopsEarly ? Math.min(1, matchesNeeded / matches) : 1;
+  const needsSort = order.length > 0 && !(isEachRangeSorted && ranges === 1);
+  const startup = plan.cost - plan.rows;
+  return startup + shareRead * (plan.rows + (needsSort ? SORT_COST * matches : 0));
 }
 
-/** The plan that starts from one part of the condition, if that is an `or` or a `has`. */
-function planPart(view: object, read: Read, part: Condition, table: TableStatistics): Plan[] {
-  if (part.kind === 'has') return planJoin(view, read, part.link, table);
-  if (part.kind !== 'or') return [];
-  const of = part.of.map((where) => planRead(view, { table: read.table, where, key: [] }));
-  const total = (name: 'cost' | 'rows'): number => of.reduce((sum, plan) => sum + plan[name], 0);
-  return [{ kind: 'union', of, cost: total('cost') + total('rows'), rows: total('rows') }];
+/** False if the scan has only terms of the order that its prefix fixes, so that all rows of a range tie. */
+function isSortedPastPrefix({ prefixes, sorted }: IndexScan): boolean {
+  const prefixLength = prefixes[0]?.length ?? 0;
+  return sorted.some((position) => position >= prefixLength);
 }
 
-function planJoin(view: object, read: Read, link: Link, table: TableStatistics): Plan[] {
+function planUnion(view: object, read: Read, alternatives: readonly Condition[]): Union {
+  const branches = alternatives.map((where) => planRead(view, { table: read.table, where, key: [] }));
+  const rows = branches.reduce((sum, branch) => sum + branch.rows, 0);
+  const cost = branches.reduce((sum, branch) => sum + branch.cost, 0);
+  // Each row is also checked for being a duplicate.
+  return { kind: 'union', of: branches, cost: cost + rows, rows };
+}
+
+/** Returns no plan unless an index leads from the related rows back to those of the read. */
+function planJoin(view: object, read: Read, link: Link, table: TableStatistics): ReverseJoin[] {
   const lookup = planRead(view, { table: read.table, where: ALWAYS, key: link.from });
   if (lookup.kind !== 'scan') return [];
   const related = planRead(view, { table: link.table, where: link.where, key: [] });
-  const relatedRows = readerOf(view, link.table).statistics.rows;
-  const isFiltered = related.rows >= relatedRows && conjunctsOf(link.where).length > 0;
-  const keys = related.rows * (isFiltered ? SELECTIVITY : 1);
-  const rows = keys * (lookup.isUnique ? 1 : Math.max(1, table.rows / Math.max(relatedRows, 1)));
-  return [{ kind: 'join', link, lookup, cost: related.cost + 2 * keys + rows, rows }];
+  const relatedTableRows = readerOf(view, link.table).statistics.rows;
+  const hasUncountedCondition = related.rows >= relatedTableRows && conjunctsOf(link.where).length > 0;
+  const keys = related.rows * (hasUncountedCondition ? SELECTIVITY : 1);
+  const rowsPerKey = lookup.isUnique ? 1 : Math.max(1, table.rows / Math.max(relatedTableRows, 1));
+  const rows = keys * rowsPerKey;
+  return [{ kind: 'join', link, lookup, cost: related.cost + LOOKUP_COST * keys + rows, rows }];
 }

@@ -6,12 +6,13 @@ import type { TableStatistics } from '../../projections/views/statistics.js';
 import type { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { Condition, Link, OrderTerm } from '../checked-query.js';
 import { compileCondition, type Test } from './condition.js';
-import { keyFor, rangeOf } from './index-scan.js';
+import { isSingleLookup, keyFor, rangeOf, sortedTermsOf } from './index-scan.js';
 import { missingIndex } from './missing-index.js';
 import type { IndexScan, Plan, Read } from './plan-types.js';
 import { planRead } from './planner.js';
 import { compileLink, readerOf, type Run } from './run.js';
 import { compareValues, compileAfter, compileKey, compileOrder, firstRows, idOfAll, isJoinable } from './values.js';
+import type { Comparator } from './values.js';
 
 /**
  * Returns the rows of a read, as they are stored.
@@ -29,7 +30,7 @@ export type FindRows = (
   visit?: (row: Row) => void,
 ) => readonly Row[];
 
-/** A read in one run. */
+/** A read with its plan for the view of one run. */
 interface Planned {
   readonly reader: UntypedTableReader;
   readonly table: TableStatistics;
@@ -63,20 +64,24 @@ export function compileTest(condition: Condition): Test<Run> {
   return compileCondition(condition, compileHas);
 }
 
-/** A hash or a join compiles a condition again. With a test of its own, each nested `has` would double the work. */
+/**
+ * A hash lookup or a join compiles the condition of its read a second time. Both must get the same test for a link, and
+ * so share its results within a run: otherwise each level of nested `has` would double the work.
+ */
 const hasTests = new WeakMap<Link, Test<Run>>();
 
 function compileHas(link: Link): Test<Run> {
   let test = hasTests.get(link);
   if (test === undefined) {
-    const find = compileRead(firstOf(link));
-    hasTests.set(link, (test = compileLink(link, (run, key) => find(run, key).length > 0)));
+    const find = compileRead(existenceRead(link));
+    test = compileLink(link, (run, key) => find(run, key).length > 0);
+    hasTests.set(link, test);
   }
   return test;
 }
 
 /** The read that tells whether a link leads to a row. */
-export function firstOf({ table, where, key }: Link): Read {
+export function existenceRead({ table, where, key }: Link): Read {
   return { table, where, key, limit: 1 };
 }
 
@@ -107,8 +112,8 @@ class Executor {
   readonly #read: Read;
   readonly #order: readonly OrderTerm[];
   readonly #test: Test<Run>;
-  readonly #compare;
-  readonly #isAfter;
+  readonly #compare: Comparator;
+  readonly #isAfter: (row: Row, after: readonly unknown[]) => boolean;
 
   constructor(read: Read) {
     this.#read = read;
@@ -119,21 +124,20 @@ class Executor {
   }
 
   find(request: Request): readonly Row[] {
-    const { run, limit } = request;
+    const { run, key, after, limit, visit } = request;
     const planned = run.once(this, this.#plan);
     const { plan } = planned;
-    // Following a reference is the most frequent read by far.
-    if (plan.kind === 'scan' && plan.isUnique && plan.prefixes.length === 1 && !request.after && !request.visit) {
-      const row = lookUp(plan, planned, keyFor(plan.prefixes[0]!, request.key));
+    // Following a reference is the most frequent read by far, so it takes a short cut.
+    if (isSingleLookup(plan) && after === undefined && visit === undefined) {
+      const row = lookUp(plan, planned, keyFor(plan.prefixes[0]!, key));
       return row !== undefined && this.#test(row, run) ? [row] : [];
     }
     const ranges = this.#ranges(plan, planned, request);
     const found = this.#filter(ranges, planned, request);
-    const isEachSorted = plan.kind === 'scan' && plan.sorted.length === this.#order.length;
-    if ((isEachSorted && ranges.length === 1) || found.length < 2 || this.#order.length === 0) return found;
-    const { filterRows } = planned.table;
-    if (!isEachSorted && found.length - limit > filterRows && missingIndex(this.#read, plan, planned.table))
-      throw this.#refused(planned, 'sorts and then drops');
+    if (this.#order.length === 0 || found.length < 2) return found;
+    const isEachRangeSorted = sortedTermsOf(plan) === this.#order.length;
+    if (isEachRangeSorted && ranges.length === 1) return found;
+    if (!isEachRangeSorted) this.#checkSort(planned, found.length - limit);
     return firstRows(found, this.#compare, limit);
   }
 
@@ -142,33 +146,52 @@ class Executor {
     return { reader, table: reader.statistics, plan: planRead(view, this.#read) };
   };
 
-  /** The rows that meet the condition: of each sorted range, only those that can be within the limit. */
+  /** The rows that meet the condition. A range is read only as far as its rows can be within the limit. */
   #filter(ranges: readonly Iterable<Row>[], planned: Planned, { run, after, limit, visit }: Request): Row[] {
-    const { plan, table } = planned;
     const test = this.#test;
     const terms = this.#order.length;
-    const sorted = plan.kind === 'scan' ? plan.sorted.length : 0;
-    const compareSorted = sorted > 0 && sorted < terms ? compileOrder(this.#order.slice(0, sorted)) : undefined;
+    const sortedTerms = sortedTermsOf(planned.plan);
+    const isSorted = sortedTerms === terms;
+    // In a range that has only the first terms of the order, rows that tie with the last one may still displace it.
+    const isPartlySorted = sortedTerms > 0 && !isSorted;
+    const compareLeading = isPartlySorted ? compileOrder(this.#order.slice(0, sortedTerms)) : undefined;
     const seen = ranges.length > 1 ? new Set<Row>() : undefined;
     const found: Row[] = [];
-    let rejected = 0;
+    let rejectedInSuccession = 0;
     for (const range of ranges) {
-      const full = terms === 0 ? limit : found.length + limit;
-      if (found.length >= full) break;
+      // With an order, the whole result may come from any range. Without one, the first rows that are found will do.
+      const enough = terms > 0 ? found.length + limit : limit;
+      if (found.length >= enough) break;
       for (const row of range) {
-        if (found.length >= full && compareSorted !== undefined && compareSorted(found.at(-1), row) !== 0) break;
-        if (seen?.has(row) === true || (after !== undefined && !this.#isAfter(row, after))) continue;
+        if (compareLeading !== undefined && found.length >= enough) {
+          const isTie = compareLeading(found.at(-1), row) === 0;
+          if (!isTie) break;
+        }
+        if (seen?.has(row)) continue;
+        if (after !== undefined && !this.#isAfter(row, after)) continue;
         if (!test(row, run)) {
-          if (++rejected > table.filterRows) throw this.#refused(planned, 'rejects, in succession,');
+          rejectedInSuccession++;
+          if (rejectedInSuccession > planned.table.filterRows) throw this.#refused(planned, 'rejects, in succession,');
           continue;
         }
-        rejected = 0;
+        rejectedInSuccession = 0;
         seen?.add(row);
-        if (visit !== undefined) visit(row);
-        else if (found.push(row) >= full && sorted === terms) break;
+        if (visit !== undefined) {
+          visit(row);
+          continue;
+        }
+        found.push(row);
+        if (isSorted && found.length >= enough) break;
       }
     }
     return found;
+  }
+
+  /** A strict store refuses to sort many rows only to drop them, if an index could prevent that. */
+  #checkSort(planned: Planned, droppedRows: number): void {
+    const { plan, table } = planned;
+    if (droppedRows > table.filterRows && missingIndex(this.#read, plan, table) !== undefined)
+      throw this.#refused(planned, 'sorts and then drops');
   }
 
   #ranges(plan: Plan, planned: Planned, request: Request): readonly Iterable<Row>[] {
@@ -182,10 +205,12 @@ class Executor {
         const { link, lookup } = plan;
         const keyOf = compileKey(link.key);
         const keys = [...rowsByKey(run, link).values()].map(([row]) => keyOf(row)!);
-        return keys.flatMap((one) => this.#ranges(lookup, planned, { ...request, key: one }));
+        return keys.flatMap((joinKey) => this.#ranges(lookup, planned, { ...request, key: joinKey }));
       }
-      case 'hash':
-        return [run.once(planned, () => this.#hash(run, planned)).get(idOfAll(key)) ?? []];
+      case 'hash': {
+        const byKey = run.once(planned, () => this.#hash(run, planned));
+        return [byKey.get(idOfAll(key)) ?? []];
+      }
     }
   }
 
@@ -208,6 +233,7 @@ class Executor {
     const start = after === undefined ? prefix : startOf(prefix, sorted, this.#order, after);
     if (start === undefined) return [];
     if (start.length > prefix.length) {
+      // The cursor replaces the bound at which the scan would begin. The filter still tests that bound.
       range[reverse ? 'lt' : 'gt'] = undefined;
       range[reverse ? 'lte' : 'gte'] = start;
     }
@@ -225,7 +251,8 @@ class Executor {
 }
 
 function lookUp({ index }: IndexScan, { reader, table }: Planned, key: Key): Row | undefined {
-  return index === PRIMARY ? reader.get(table.definition.bare ? key[0] : key) : reader.find(index, ...key);
+  if (index !== PRIMARY) return reader.find(index, ...key);
+  return reader.get(table.definition.bare ? key[0] : key);
 }
 
 /** Reads a source once, and groups its rows by the fields of its key. */
@@ -236,7 +263,9 @@ function rowsByKey(run: Run, { table, where, key }: Read): ReadonlyMap<unknown, 
     const values = keyOf(row);
     if (values === undefined) continue;
     const id = idOfAll(values);
-    if (byKey.get(id)?.push(row) === undefined) byKey.set(id, [row]);
+    const rows = byKey.get(id);
+    if (rows === undefined) byKey.set(id, [row]);
+    else rows.push(row);
   }
   return byKey;
 }
@@ -249,13 +278,18 @@ function startOf(
   after: readonly unknown[],
 ): Key | undefined {
   const start = [...prefix];
-  for (const [i, at] of sorted.entries()) {
-    const value = after[i];
-    if (at < prefix.length) {
-      const side = compareValues(prefix[at], value) * (order[i]!.descending ? -1 : 1);
-      if (side !== 0) return side < 0 && start.length === prefix.length ? undefined : start;
-    } else if (at === start.length && isKeyPart(value)) start.push(value);
-    else break;
+  for (const [term, position] of sorted.entries()) {
+    const value = after[term];
+    if (position < prefix.length) {
+      // All rows of the range have one value in this term. Later terms matter only if the cursor has it too.
+      const ascending = compareValues(prefix[position], value);
+      if (ascending === 0) continue;
+      const isBeforeCursor = order[term]!.descending ? ascending > 0 : ascending < 0;
+      const isSameForWholeRange = start.length === prefix.length;
+      return isBeforeCursor && isSameForWholeRange ? undefined : start;
+    }
+    if (position !== start.length || !isKeyPart(value)) break;
+    start.push(value);
   }
   return start;
 }

@@ -23,10 +23,13 @@ export class Run {
   /** @param view a view or a transaction */
   constructor(readonly view: object) {}
 
-  /** Returns what `create` returned when this run first saw `owner`. */
+  /** Calls `create` once for each owner, and returns its result from then on. */
   once<A>(owner: object, create: (run: Run) => A): A {
     let value = this.#kept.get(owner) as A | undefined;
-    if (value === undefined) this.#kept.set(owner, (value = create(this)));
+    if (value === undefined) {
+      value = create(this);
+      this.#kept.set(owner, value);
+    }
     return value;
   }
 }
@@ -52,12 +55,16 @@ export function compileLink<A>(
   find: (run: Run, key: readonly KeyPart[] | undefined) => A,
 ): (row: unknown, run: Run) => A {
   const keyOf = compileKey(from);
-  const first = compilePath(from.slice(0, 1));
+  // A key of one field is looked up without allocating a list for each row.
+  const readFirst = compilePath(from.slice(0, 1));
   return (row, run) => {
-    const known = run.once(keyOf, newMap<A>);
-    const id = from.length === 1 ? idOf(first(row)) : idOfAll(keyOf(row) ?? []);
-    let found = known.get(id);
-    if (found === undefined) known.set(id, (found = find(run, keyOf(row))));
-    return found;
+    const results = run.once(keyOf, newMap<A>);
+    const id = from.length === 1 ? idOf(readFirst(row)) : idOfAll(keyOf(row) ?? []);
+    let result = results.get(id);
+    if (result === undefined) {
+      result = find(run, keyOf(row));
+      results.set(id, result);
+    }
+    return result;
   };
 }

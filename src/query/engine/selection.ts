@@ -25,13 +25,17 @@ export function compileRows(selection: Selection): FindRows {
   const compare = compileOrder(order);
   const isAfter = compileAfter(order);
   return (run, key, after, limit = selection.limit) => {
-    const groups = aggregation.read(find, run, key).map((one) => groupRow(group, one));
+    const groups = aggregation.read(find, run, key).map((found) => groupRow(group, found));
     const kept = groups.filter((row) => having(row) && (after === undefined || isAfter(row, after)));
     return firstRows(kept, compare, limit);
   };
 }
 
-/** The result for a row. Without `select` and `with`, it is the stored row. @param related the values of `with` */
+/**
+ * The result for a row. Without `select` and `with`, it is the stored row.
+ *
+ * @param related the results of the relations in `with`, in their order
+ */
 export function project({ select, with: included }: Selection, row: Row, related: readonly unknown[]): Row {
   if (select === undefined && included.length === 0) return row;
   const result: Record<string, unknown> = select === undefined ? { ...row } : {};
@@ -45,13 +49,11 @@ export function project({ select, with: included }: Selection, row: Row, related
 
 /** Compiles `select` and `with`. */
 export function compileResult(selection: Selection): (row: Row, run: Run) => Row {
-  const related = selection.with.map((included) => compileLink(included, compileSelection(included)));
-  return (row, run) =>
-    project(
-      selection,
-      row,
-      related.map((find) => find(row, run)),
-    );
+  const finders = selection.with.map((included) => compileLink(included, compileSelection(included)));
+  return (row, run) => {
+    const related = finders.map((find) => find(row, run));
+    return project(selection, row, related);
+  };
 }
 
 /** Compiles a whole selection. Its result is a list, or with `one` a row or null. */

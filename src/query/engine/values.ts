@@ -7,12 +7,16 @@ type Fields = Readonly<Record<string, unknown>>;
 
 export type Comparator<R = unknown> = (a: R, b: R) => number;
 
+/** The types of values, in ascending order. */
 const TYPES = ['missing', 'null', 'boolean', 'number', 'bigint', 'date', 'string', 'bytes', 'object'];
 
 /** The type of a value, by the names that shapes use. */
 export function typeOf(value: unknown): string {
-  if (typeof value !== 'object') return value === undefined ? 'missing' : typeof value;
-  return value === null ? 'null' : value instanceof Date ? 'date' : value instanceof Uint8Array ? 'bytes' : 'object';
+  if (value === undefined) return 'missing';
+  if (typeof value !== 'object') return typeof value;
+  if (value === null) return 'null';
+  if (value instanceof Date) return 'date';
+  return value instanceof Uint8Array ? 'bytes' : 'object';
 }
 
 /**
@@ -27,20 +31,32 @@ export function typeOf(value: unknown): string {
  */
 export function compareValues(a: unknown, b: unknown): number {
   if (a === b) return 0;
-  if (typeof a === 'number' && typeof b === 'number') return a < b ? -1 : a > b ? 1 : +isNaN(a) - +isNaN(b);
+  if (typeof a === 'number' && typeof b === 'number') return compareNumbers(a, b);
   if (typeof a === 'string' && typeof b === 'string') return compareStrings(a, b);
   const type = typeOf(a);
   if (type !== typeOf(b)) return TYPES.indexOf(type) - TYPES.indexOf(typeOf(b));
   if (type === 'bytes') return compareBytes(a as Uint8Array, b as Uint8Array);
-  return type === 'object' ? compareStrings(plainToJson(a), plainToJson(b)) : compareParts(a as KeyPart, b as KeyPart);
+  if (type === 'object') return compareStrings(plainToJson(a), plainToJson(b));
+  return compareParts(a as KeyPart, b as KeyPart);
+}
+
+function compareNumbers(a: number, b: number): number {
+  if (a < b) return -1;
+  if (a > b) return 1;
+  if (Number.isNaN(a)) return Number.isNaN(b) ? 0 : 1;
+  return Number.isNaN(b) ? -1 : 0;
 }
 
 function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const at = a.findIndex((byte, i) => byte !== b[i]);
-  return at < 0 || at >= b.length ? a.length - b.length : a[at]! - b[at]!;
+  const shared = Math.min(a.length, b.length);
+  for (let i = 0; i < shared; i++) if (a[i] !== b[i]) return a[i]! - b[i]!;
+  return a.length - b.length;
 }
 
-/** A key for a Map or a Set that is the same for equal values. No stored string begins with a lone surrogate. */
+/**
+ * A key for a Map or a Set that is the same for equal values. The key of an object begins with a lone surrogate, which
+ * no stored string has, so it cannot be mistaken for a string.
+ */
 export function idOf(value: unknown): unknown {
   return typeof value === 'object' && value !== null ? `\ud800${plainToJson(value)}` : value;
 }
@@ -56,7 +72,12 @@ export function idOf(value: unknown): unknown {
  * ```
  */
 export function idOfAll(values: readonly unknown[]): unknown {
-  return values.length === 1 ? idOf(values[0]) : plainToJson(values.map((value) => (value === 0 ? 0 : value)));
+  return values.length === 1 ? idOf(values[0]) : plainToJson(values.map(withoutNegativeZero));
+}
+
+/** Replaces −0 by 0, which it equals, and returns other values as they are. */
+export function withoutNegativeZero(value: unknown): unknown {
+  return value === 0 ? 0 : value;
 }
 
 /**
@@ -71,15 +92,16 @@ export function idOfAll(values: readonly unknown[]): unknown {
  */
 export function compilePath(path: Path): (row: unknown) => unknown {
   const [first = ''] = path;
-  if (path.length !== 1 || first in Object.prototype || first === 'length') return (row) => path.reduce(fieldOf, row);
-  // V8 optimises a function of its own for each name, which halves the time of a scan.
+  const mayBeBuiltIn = first in Object.prototype || first === 'length';
+  if (path.length !== 1 || mayBeBuiltIn) return (row) => path.reduce(ownField, row);
+  // With a separate function for each name, V8 optimises each property access, which halves the time of a scan.
   const generated = generateShared<(row: unknown) => unknown>(`(row) => row?.[${JSON.stringify(first)}]`, {});
   return generated ?? ((row) => (row as Fields | null | undefined)?.[first]);
 }
 
-function fieldOf(value: unknown, name: string): unknown {
-  const hasIt = typeOf(value) === 'object' && !Array.isArray(value) && Object.hasOwn(value as object, name);
-  return hasIt ? (value as Fields)[name] : undefined;
+function ownField(value: unknown, name: string): unknown {
+  const hasField = typeOf(value) === 'object' && !Array.isArray(value) && Object.hasOwn(value as object, name);
+  return hasField ? (value as Fields)[name] : undefined;
 }
 
 /** Compiles the fields that a row is joined by. The key is undefined if it can match no row. */
@@ -113,19 +135,27 @@ export function compileAfter(order: readonly OrderTerm[]): (row: unknown, after:
   return (row, after) => {
     for (let i = 0; i < readers.length; i++) {
       const result = compareValues(readers[i]!(row), after[i]);
-      if (result !== 0) return result < 0 === order[i]!.descending;
+      if (result !== 0) return order[i]!.descending ? result < 0 : result > 0;
     }
     return false;
   };
 }
 
-/** The first rows in an order. With a small limit, most rows are compared once, with the last one that is kept. */
+/** `firstRows` collects twice the limit, and this many rows more, before it sorts them and drops the surplus. */
+const SURPLUS_MIN = 64;
+
+/** The first rows in an order. With a small limit, most rows are compared only once, with the cutoff. */
 export function firstRows<R>(rows: readonly R[], compare: Comparator<R>, limit: number): R[] {
   let kept: R[] = [];
-  let last: R | undefined;
+  /** The last row that was within the limit when `kept` was sorted. */
+  let cutoff: R | undefined;
   for (const row of rows) {
-    if (last !== undefined && compare(row, last) >= 0) continue;
-    if (kept.push(row) > 2 * limit + 64) last = (kept = kept.sort(compare).slice(0, limit)).at(-1);
+    if (cutoff !== undefined && compare(row, cutoff) >= 0) continue;
+    kept.push(row);
+    if (kept.length > 2 * limit + SURPLUS_MIN) {
+      kept = kept.sort(compare).slice(0, limit);
+      cutoff = kept.at(-1);
+    }
   }
   return kept.sort(compare).slice(0, limit);
 }

@@ -26,8 +26,10 @@ import type { ResultChanges } from './result-changes.js';
 export function changesOf<R, V>(query: Query<readonly R[], V>): (view: V) => ResultChanges<R> {
   const selection = selectionOf(query);
   if (selection === undefined || selection.one) refuse('needs a query of memoir/query whose result is a list');
-  const observe: Subject['observe'] = (sink, equal) =>
-    equal === equalPlain ? changesObserver(sink) : refuse('cannot be combined with equal: no change may be left out');
+  const observe: Subject['observe'] = (sink, equal) => {
+    if (equal !== equalPlain) refuse('cannot be combined with equal: no change may be left out');
+    return changesObserver(sink);
+  };
   const run = (): never => refuse('must be passed to store.live itself');
   return Object.assign(run, liveMembers({ selection, observe }));
 }

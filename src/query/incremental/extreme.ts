@@ -8,7 +8,10 @@ const GROWTH = 4;
 
 const descending: Comparator = (a, b) => compareValues(b, a);
 
-/** The minimum or maximum of a group whose rows come and go. It counts only the values that are next in line. */
+/**
+ * The minimum or maximum of a group whose rows come and go. It keeps the best few values, without gaps and with their
+ * exact counts. When all of those have left and the group may have others, it is drained: the caller must refill it.
+ */
 export class Extreme implements Accumulator {
   readonly #compare: Comparator;
   /** The best different values in order, and how many rows have each. */
@@ -31,20 +34,22 @@ export class Extreme implements Accumulator {
     const values = this.#values;
     const counts = this.#counts;
     if (value === null) return;
-    if (!this.#isComplete && (values.length === 0 || this.#compare(value, values.at(-1)) > 0)) return;
+    if (!this.#tracks(value)) return;
     const at = positionOf(values, value, this.#compare);
-    if (at === values.length || this.#compare(values[at], value) !== 0) {
+    const isKnown = at < values.length && this.#compare(values[at], value) === 0;
+    if (!isKnown) {
       values.splice(at, 0, value);
       counts.splice(at, 0, 0);
     }
-    if ((counts[at]! += sign) === 0) {
+    counts[at]! += sign;
+    if (counts[at] === 0) {
       values.splice(at, 1);
       counts.splice(at, 1);
     }
     this.#trim();
   }
 
-  /** Starts again from the values of all rows, and keeps more of them, so that this becomes ever rarer. */
+  /** Starts again from the values of all rows, and keeps more of them, so that refills become rarer. */
   refill(all: readonly unknown[]): void {
     this.#values = [];
     this.#counts = [];
@@ -56,6 +61,12 @@ export class Extreme implements Accumulator {
 
   result(): unknown {
     return this.#values[0] ?? null;
+  }
+
+  /** False for a value past the last one that is kept, if values that were dropped may lie between them. */
+  #tracks(value: unknown): boolean {
+    if (this.#isComplete) return true;
+    return this.#values.length > 0 && this.#compare(value, this.#values.at(-1)) <= 0;
   }
 
   #trim(): void {

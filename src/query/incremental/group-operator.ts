@@ -1,6 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { protect } from '../../codecs/values/protect.js';
+import { ALWAYS } from '../checked-query.js';
 import type { Column, Condition, Grouping, MeasureKind, Selection, Value } from '../checked-query.js';
 import { compileCondition } from '../engine/condition.js';
 import { accumulator, Aggregation, groupRow, type Accumulator, type Group } from '../engine/groups.js';
@@ -11,9 +12,11 @@ import { Extreme } from './extreme.js';
 import { Operator, type Item, type Window } from './operator.js';
 import { insertSorted, removeSorted } from './sorted.js';
 import type { Step } from './step.js';
-import type { Scope } from './tracker.js';
+import type { QueryContext } from './tracker.js';
 
-/** Its last accumulator counts its rows. */
+/** An extra measure after those of the query. It tells when the last row has left a group. */
+const ROW_COUNT = { name: '', kind: 'count' } as const;
+
 interface LiveGroup extends Group {
   readonly id: unknown;
   /** Undefined while `having` or the cursor excludes the group. */
@@ -32,18 +35,14 @@ export class GroupOperator extends Operator<GroupWindow> {
   readonly #find: FindRows;
   readonly #having: (row: Row) => boolean;
 
-  constructor(scope: Scope, selection: Selection, run: Run) {
-    const { table, key, where, group } = selection;
-    const { keys, measures, having } = group!;
-    super(
-      scope,
-      selection,
-      [...keys, ...measures].flatMap(({ column }) => column ?? []),
-      run,
-    );
+  constructor(context: QueryContext, selection: Selection, grouping: Grouping, run: Run) {
+    const { table, key, where } = selection;
+    const { keys, measures, having } = grouping;
+    const columns = [...keys, ...measures].flatMap(({ column }) => column ?? []);
+    super(context, selection, columns, run);
     this.identity = keys.map(({ name }) => name);
-    this.#grouping = group!;
-    this.#aggregation = new Aggregation({ keys, measures: [...measures, { name: '', kind: 'count' }] }, reversible);
+    this.#grouping = grouping;
+    this.#aggregation = new Aggregation({ keys, measures: [...measures, ROW_COUNT] }, reversibleAccumulator);
     this.#find = compileRead({ table, key, where });
     this.#having = compileCondition(having);
   }
@@ -55,7 +54,9 @@ export class GroupOperator extends Operator<GroupWindow> {
     const apply = (row: Row | undefined, run: Run, sign: 1 | -1): void => {
       const window = this.windowOf(row, run);
       if (window === undefined) return;
-      changed.set(window, (changed.get(window) ?? new Set<LiveGroup>()).add(this.#add(window, row!, run, sign)));
+      const groups = changed.get(window) ?? new Set<LiveGroup>();
+      groups.add(this.#add(window, row!, run, sign));
+      changed.set(window, groups);
     };
     for (const { before, after } of changes.values()) {
       apply(before, step.before, -1);
@@ -79,6 +80,7 @@ export class GroupOperator extends Operator<GroupWindow> {
     // Groups have no related rows.
   }
 
+  /** Adds a row to its group, or removes it, and returns the group. */
   #add({ groups }: GroupWindow, row: Row, run: Run, sign: 1 | -1): LiveGroup {
     const key = this.#aggregation.keyOf(row, run);
     const group = groups.get(idOfAll(key)) ?? liveGroup(this.#aggregation.emptyGroup(key));
@@ -88,42 +90,61 @@ export class GroupOperator extends Operator<GroupWindow> {
   }
 
   /** Reads the rows of the groups whose minimum or maximum is no longer known, all in one pass. */
-  #refillExtremes({ key }: GroupWindow, changed: Iterable<LiveGroup>, run: Run): void {
+  #refillExtremes(window: GroupWindow, changed: Iterable<LiveGroup>, run: Run): void {
     const drained = [...changed].filter(({ accumulators }) => accumulators.some(isDrained));
     if (drained.length === 0) return;
-    const { table, where, key: fields } = this.selection;
-    const narrowed = this.#grouping.keys.flatMap(({ column }, i) =>
-      isAmong(
-        column,
-        drained.map((group) => group.key[i]),
-      ),
-    );
-    const read = compileRead({ table, key: fields, where: { kind: 'and', of: [where, ...narrowed] } });
-    const rowsById = new Map(drained.map(({ id }): [unknown, Row[]] => [id, []]));
-    for (const row of read(run, key)) rowsById.get(idOfAll(this.#aggregation.keyOf(row, run)))?.push(row);
+    const rowsByGroup = this.#readRowsOf(window, drained, run);
     for (const { id, accumulators } of drained) {
+      const rows = rowsByGroup.get(id)!;
       for (const [i, measure] of accumulators.entries())
-        if (isDrained(measure)) measure.refill(rowsById.get(id)!.map((row) => this.#aggregation.inputOf(i, row, run)));
+        if (isDrained(measure)) measure.refill(rows.map((row) => this.#aggregation.inputOf(i, row, run)));
     }
   }
 
-  /** Replaces the items of changed groups. */
+  /** The rows of some groups of a window, by the id of the group. */
+  #readRowsOf(window: GroupWindow, groups: readonly LiveGroup[], run: Run): ReadonlyMap<unknown, readonly Row[]> {
+    const { table, where, key } = this.selection;
+    const narrowing = this.#grouping.keys.map(({ column }, i) => {
+      const values = groups.map((group) => group.key[i]);
+      // A column is also null if the value or the related row is missing, which `in` would not find.
+      return values.includes(null) ? ALWAYS : isAmong(column, values);
+    });
+    const find = compileRead({ table, key, where: { kind: 'and', of: [where, ...narrowing] } });
+    const rowsByGroup = new Map(groups.map(({ id }): [unknown, Row[]] => [id, []]));
+    for (const row of find(run, window.key)) rowsByGroup.get(idOfAll(this.#aggregation.keyOf(row, run)))?.push(row);
+    return rowsByGroup;
+  }
+
+  /** Replaces the items of changed groups, and forgets the groups that have no rows. */
   #publish(window: GroupWindow, changed: Iterable<LiveGroup>): void {
     const removed: Item[] = [];
     const added: Item[] = [];
     for (const group of changed) {
-      const { id, key, accumulators, item } = group;
-      const exists = accumulators.at(-1)!.result() !== 0 || key.length === 0;
-      if (!exists) window.groups.delete(id);
-      const row = groupRow(this.#grouping, group);
-      if (exists && equalPlain(item?.row, row)) continue;
-      const isShown = exists && this.#having(row) && this.isOnPage(row);
-      group.item = isShown ? { id, row, value: this.scope.development ? protect(row) : Object.freeze(row) } : undefined;
-      if (item !== undefined) removed.push(item);
+      const old = group.item;
+      const isGone = !exists(group);
+      if (isGone) window.groups.delete(group.id);
+      group.item = isGone ? undefined : this.#itemOf(group);
+      if (group.item === old) continue;
+      if (old !== undefined) removed.push(old);
       if (group.item !== undefined) added.push(group.item);
     }
-    window.items = insertSorted(removeSorted(window.items, removed, this.compare), added, this.compare);
+    const kept = removeSorted(window.items, removed, this.compare);
+    window.items = insertSorted(kept, added, this.compare);
   }
+
+  /** The item for the present measures of a group. It is the one that the group has, if they are unchanged. */
+  #itemOf(group: LiveGroup): Item | undefined {
+    const row = groupRow(this.#grouping, group);
+    if (equalPlain(group.item?.row, row)) return group.item;
+    if (!this.#having(row) || !this.isOnPage(row)) return undefined;
+    return { id: group.id, row, value: this.context.development ? protect(row) : Object.freeze(row) };
+  }
+}
+
+/** A group exists while it has rows. The only group of a query without keys always does. */
+function exists({ key, accumulators }: Group): boolean {
+  const rowCount = accumulators.at(-1)!.result();
+  return rowCount !== 0 || key.length === 0;
 }
 
 function liveGroup({ key, accumulators }: Group): LiveGroup {
@@ -131,7 +152,7 @@ function liveGroup({ key, accumulators }: Group): LiveGroup {
 }
 
 /** An accumulator from which values can be removed again. */
-function reversible(kind: MeasureKind): Accumulator {
+function reversibleAccumulator(kind: MeasureKind): Accumulator {
   return kind === 'min' || kind === 'max' ? new Extreme(kind) : accumulator(kind);
 }
 
@@ -139,13 +160,10 @@ function isDrained(measure: Accumulator): measure is Extreme {
   return measure instanceof Extreme && measure.isDrained;
 }
 
-/** A condition that a column has one of these values. None with null, which may also mean no related row. */
-function isAmong({ via, path }: Column, values: readonly unknown[]): readonly Condition[] {
-  if (values.includes(null)) return [];
-  return [
-    via.reduceRight<Condition>(
-      (inner, link) => ({ kind: 'has', link: { ...link, where: { kind: 'and', of: [link.where, inner] } } }),
-      { kind: 'in', path, values: values as readonly Value[] },
-    ),
-  ];
+/** The condition that a column has one of these values. */
+function isAmong({ via, path }: Column, values: readonly unknown[]): Condition {
+  let condition: Condition = { kind: 'in', path, values: values as readonly Value[] };
+  for (const link of via.toReversed())
+    condition = { kind: 'has', link: { ...link, where: { kind: 'and', of: [link.where, condition] } } };
+  return condition;
 }

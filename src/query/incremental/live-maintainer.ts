@@ -1,3 +1,24 @@
+// Keeps the live queries of a store up to date, if they are queries of `memoir/query`. A batch goes through three
+// phases, each of which ends before the next begins:
+//
+//   route    each change goes to the trackers that it may concern, and those schedule their results
+//   update   each scheduled result applies the batch, reading the states before and after it
+//   notify   the subscribers of these results are called, older results first
+//
+// Subscribers may write, subscribe or change the schema, which invalidates the views of those two states. That is why
+// none is called before all results are updated.
+//
+// The store must call `deliver` for every batch, in order, and `reset` when it has replaced its state. It must not
+// deliver a batch during `subscribe` or another delivery. The head of the log may be ahead of the delivered batch.
+//
+// Subscribers can rely on this:
+// - `subscribe` emits the result at the head before it returns.
+// - A result applies a batch at most once. One that was read at the head skips the batches that it already includes.
+// - A result that cannot apply a batch, because the state before it is not readable, is read again at the head.
+// - Any other error in a result ends it for all its subscribers. An error in a subscriber's `equal` ends only that
+//   subscription. Other results are not affected.
+// - Subscribers of equal queries share one result, which is dropped when the last of them leaves.
+
 import { plainToJson } from '../../codecs/values/plain-json.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { SafeSink } from '../../log/streams/safe-sink.js';
@@ -6,7 +27,7 @@ import { MAINTAINER } from '../../projections/views/live/maintainer.js';
 import type { Equality, Maintainer, MaintainerHost, Stamped } from '../../projections/views/live/maintainer.js';
 import type { Selection } from '../checked-query.js';
 import { Run } from '../engine/run.js';
-import { LiveResult, type Observer, type Surroundings } from './live-result.js';
+import { LiveResult, type Observer, type StoreContext } from './live-result.js';
 import { Router } from './router.js';
 import { Step } from './step.js';
 
@@ -24,46 +45,31 @@ export function liveMembers(subject: Subject): object {
   return { [MAINTAINER]: LiveMaintainer, [SUBJECT]: subject };
 }
 
-/**
- * The live queries of a store that are data. For each batch, it routes the changes to the results that they can affect,
- * updates all of these, and only then calls subscribers, which may write, subscribe or change the schema.
- */
 class LiveMaintainer implements Maintainer {
   readonly #host: MaintainerHost;
-  readonly #surroundings: Surroundings;
+  readonly #context: StoreContext;
   readonly #results = new Set<LiveResult>();
   /** The result that a new subscriber can share, by key. */
   readonly #shared = new Map<unknown, LiveResult>();
-  #created = 0;
-  /** The batch that was delivered last, and the results that it may change. */
+  #resultsCreated = 0;
+  /** The offset of the batch that was delivered last. */
   #offset = 0;
+  /** The results that the batch being routed may change. */
   #scheduled = new Set<LiveResult>();
 
   constructor(host: MaintainerHost) {
     this.#host = host;
-    const schedule = (result: LiveResult): boolean => {
-      if (result.offset >= this.#offset) return false;
-      this.#scheduled.add(result);
-      return true;
-    };
-    this.#surroundings = { router: new Router(), development: host.development, schedule };
+    const schedule = (result: LiveResult): boolean => this.#schedule(result);
+    this.#context = { router: new Router(), development: host.development, schedule };
   }
 
   subscribe(query: object, sink: SafeSink<Stamped<unknown>>, equal: Equality<never>): () => void {
     const { selection, observe } = (query as { readonly [SUBJECT]: Subject })[SUBJECT];
     const observer = observe(sink, equal);
     const { head } = this.#host.log;
-    const key = keyOf(selection);
-    const known = this.#shared.get(key);
-    // A result lags while a subscriber writes. The new subscriber must see that write.
-    const isCurrent = known !== undefined && Math.max(known.offset, this.#offset) === head;
-    const result = isCurrent ? known : new LiveResult(key, selection, this.#created++);
+    const key = sharingKeyOf(selection);
+    const result = this.#sharedAt(key, head) ?? this.#create(key, selection);
     result.observers.add(observer);
-    if (!isCurrent) {
-      this.#results.add(result);
-      this.#shared.set(key, result);
-      this.#start(result);
-    }
     notify(observer, result, head);
     return () => {
       result.observers.delete(observer);
@@ -78,7 +84,7 @@ class LiveMaintainer implements Maintainer {
     // An erasure has overtaken the delivery, and may have changed this batch too.
     if (before === undefined) return this.#restart([...this.#results].filter((result) => result.offset < offset));
     const step = new Step(changes, new Run(before), new Run(this.#host.viewAt(offset)!));
-    for (const change of changes) this.#surroundings.router.route(change.table, change, step);
+    for (const change of changes) this.#context.router.route(change.table, change, step);
     if (this.#scheduled.size === 0) return;
     const results = [...this.#scheduled].sort((a, b) => a.order - b.order);
     this.#scheduled = new Set();
@@ -91,6 +97,30 @@ class LiveMaintainer implements Maintainer {
     this.#restart([...this.#results]);
   }
 
+  /** The result for a key, unless it lags. That happens while a subscriber writes, and a new one must see the write. */
+  #sharedAt(key: unknown, head: number): LiveResult | undefined {
+    const result = this.#shared.get(key);
+    if (result === undefined) return undefined;
+    // A result also holds for the delivered batches that did not concern it.
+    const validAt = Math.max(result.offset, this.#offset);
+    return validAt === head ? result : undefined;
+  }
+
+  #create(key: unknown, selection: Selection): LiveResult {
+    const result = new LiveResult(key, selection, this.#resultsCreated++);
+    this.#results.add(result);
+    this.#shared.set(key, result);
+    this.#start(result);
+    return result;
+  }
+
+  /** Returns false if the result already includes the batch that is being routed. */
+  #schedule(result: LiveResult): boolean {
+    if (result.offset >= this.#offset) return false;
+    this.#scheduled.add(result);
+    return true;
+  }
+
   #restart(results: readonly LiveResult[]): void {
     for (const result of results) this.#start(result);
     for (const result of results) notifyAll(result);
@@ -100,7 +130,7 @@ class LiveMaintainer implements Maintainer {
     const { head } = this.#host.log;
     this.#host.countRun();
     try {
-      result.start(this.#surroundings, new Run(this.#host.viewAt(head)!), head);
+      result.start(this.#context, new Run(this.#host.viewAt(head)!), head);
     } catch (error) {
       this.#fail(result, error);
     }
@@ -129,13 +159,14 @@ class LiveMaintainer implements Maintainer {
   }
 }
 
-/** Queries with equal keys share one result. The text of a custom test does not say what it does. */
-function keyOf(selection: Selection): unknown {
+/** Queries with equal keys share one result. A custom condition has no text, so such a selection is its own key. */
+function sharingKeyOf(selection: Selection): unknown {
   const text = plainToJson(selection);
   return text.includes('"kind":"custom"') ? selection : text;
 }
 
 function notifyAll(result: LiveResult): void {
+  // A subscriber may add or remove others. Those that it adds have been notified by `subscribe`.
   for (const observer of Array.from(result.observers))
     if (result.observers.has(observer)) notify(observer, result, result.offset);
 }

@@ -15,7 +15,7 @@ export interface Observer {
 }
 
 /** What the live results of a store have in common. */
-export interface Surroundings {
+export interface StoreContext {
   readonly router: Router;
   readonly development: boolean;
   readonly schedule: (result: LiveResult) => boolean;
@@ -42,25 +42,32 @@ export class LiveResult {
     readonly order: number,
   ) {}
 
+  /** The values of the items. It is the same list as long as `items` is. */
   get values(): readonly unknown[] {
-    return (this.#values ??= this.items.map(({ value }) => value));
+    this.#values ??= this.items.map(({ value }) => value);
+    return this.#values;
   }
 
   /** Reads the whole result. Rows that equal those of the last one keep their identity. */
-  start({ router, development, schedule }: Surroundings, run: Run, offset: number): void {
+  start({ router, development, schedule }: StoreContext, run: Run, offset: number): void {
     this.stop();
     this.offset = offset;
-    const scope = { router, development, cleanups: this.#cleanups, schedule: () => schedule(this) };
-    this.#root = operatorFor(scope, this.selection, run);
+    const context = { router, development, cleanups: this.#cleanups, schedule: () => schedule(this) };
+    this.#root = operatorFor(context, this.selection, run);
     this.#window = this.#root.open([], run);
-    const old = new Map(this.items.map(({ id, value }) => [id, value]));
-    this.#show();
-    for (const item of this.items) if (equalPlain(old.get(item.id), item.value)) item.value = old.get(item.id);
+    const oldValues = new Map(this.items.map(({ id, value }) => [id, value]));
+    this.#takeItems();
+    for (const item of this.items) {
+      const oldValue = oldValues.get(item.id);
+      if (equalPlain(oldValue, item.value)) item.value = oldValue;
+    }
   }
 
   update(step: Step, offset: number): void {
     this.offset = offset;
-    for (const _ of this.#root.update(step)) this.#show();
+    // The root has only one window.
+    const [changedWindow] = this.#root.update(step);
+    if (changedWindow !== undefined) this.#takeItems();
   }
 
   stop(): void {
@@ -79,7 +86,7 @@ export class LiveResult {
     return changesBetween(old, this.items, compare, keyOf);
   }
 
-  #show(): void {
+  #takeItems(): void {
     this.items = this.#root.shown(this.#window);
     this.#values = undefined;
   }

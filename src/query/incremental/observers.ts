@@ -4,6 +4,7 @@ import { refusePromise } from '../../platform/promises.js';
 import type { Equality, Stamped } from '../../projections/views/live/maintainer.js';
 import type { Observer } from './live-result.js';
 import type { Item } from './operator.js';
+import type { ResultChanges } from './result-changes.js';
 
 type Sink = SafeSink<Stamped<unknown>>;
 
@@ -17,8 +18,14 @@ export function resultObserver(sink: Sink, equal: Equality<never>): Observer {
       const value = result.resultOf(values);
       const isEqual = last !== undefined && equal(result.resultOf(last) as never, value as never);
       refusePromise('equal', isEqual);
-      if (!isEqual || equal === equalPlain) last = values;
-      if (!isEqual) sink.next({ offset, value });
+      if (isEqual) {
+        // An equal list can replace the emitted one, and is faster to compare with, as it shares rows with later ones.
+        // But another `equal` may ignore small differences, which must add up against what the subscriber has.
+        if (equal === equalPlain) last = values;
+        return;
+      }
+      last = values;
+      sink.next({ offset, value });
     },
     error: (error) => sink.error(error),
   };
@@ -31,10 +38,14 @@ export function changesObserver(sink: Sink): Observer {
     next(result, offset) {
       if (result.items === last) return;
       const isFirst = last === undefined;
-      const value = result.changesSince(last ?? []);
+      const changes = result.changesSince(last ?? []);
       last = result.items;
-      if (isFirst || Object.values(value).some(({ length }) => length > 0)) sink.next({ offset, value });
+      if (isFirst || !isEmpty(changes)) sink.next({ offset, value: changes });
     },
     error: (error) => sink.error(error),
   };
+}
+
+function isEmpty({ removed, added, moved, changed }: ResultChanges<unknown>): boolean {
+  return removed.length + added.length + moved.length + changed.length === 0;
 }

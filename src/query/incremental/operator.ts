@@ -1,11 +1,29 @@
+// A live query is a tree of operators: one for the query, and one for each relation in `with`. An operator has a window
+// for each join key in use. The root has one window, for the empty key.
+//
+// The caller, which is the parent operator or the `LiveResult`, must:
+// 1. Call `update` once for each batch that has scheduled the query, after all changes of the batch have been routed.
+// 2. Update an operator before it opens windows in the state after the batch. A new window is read from that state, so
+//    a later update would apply the batch to it a second time.
+// 3. Add each item that contains the result of a window to its `owners`, and call `release` when the item goes. The
+//    root's window has no owner; the cleanups of the query remove the routes of all windows.
+// 4. Discard the whole tree if a call throws, because the windows may be half updated.
+//
+// After `open` and `update`, the caller can rely on this:
+// - The items of a window are the first rows or groups of the selection for its key, in order and without gaps. There
+//   are at least `limit` of them, unless the selection has fewer.
+// - Each item that `shown` returns has its value. Values are never mutated: a change replaces the item, and a new value
+//   that equals that of the replaced item is the same object.
+// - `update` returns every window whose shown items have changed, and possibly others.
+
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { KeyPart } from '../../codecs/keys/key.js';
 import type { Column, Selection } from '../checked-query.js';
 import type { Run } from '../engine/run.js';
 import { compileAfter, compileKey, compileOrder, idOfAll, type Comparator } from '../engine/values.js';
-import { routesOf, type Field, type Route } from './routes.js';
+import { routesOf, UNFILTERED, type FilterField, type Route } from './routes.js';
 import type { Step } from './step.js';
-import { Tracker, type Scope } from './tracker.js';
+import { Tracker, type QueryContext } from './tracker.js';
 
 /** A row or a group in a window. A change replaces its item. */
 export interface Item {
@@ -21,12 +39,13 @@ export interface Window {
   readonly id: unknown;
   /** Undefined for the window of all keys that match nothing, such as null. */
   readonly key: readonly KeyPart[] | undefined;
-  /** In order. Those past the limit replace others that leave. */
+  /** In order. Those past the limit are spares, which move up when others leave. */
   items: Item[];
   /** The items whose values contain this result. */
   readonly owners: Set<Item>;
-  /** The result as its owners contain it. */
+  /** The result as its owners contain it. The parent operator sets it. */
   result: unknown;
+  /** Functions that remove the routes of this window. */
   unwatch: readonly (() => void)[];
 }
 
@@ -39,11 +58,11 @@ export abstract class Operator<W extends Window = Window> {
   protected readonly isOnPage: (row: Row) => boolean;
   readonly #windows = new Map<unknown, W>();
   readonly #keyOf: (row: unknown) => KeyPart[] | undefined;
-  readonly #keyFields: readonly Field[];
+  readonly #keyFields: readonly FilterField[];
   readonly #routes: readonly Route[];
 
   constructor(
-    protected readonly scope: Scope,
+    protected readonly context: QueryContext,
     readonly selection: Selection,
     columns: readonly Column[],
     run: Run,
@@ -53,14 +72,15 @@ export abstract class Operator<W extends Window = Window> {
     const isAfter = compileAfter(order);
     this.compare = (a, b) => compare(a.row, b.row);
     this.limit = selection.limit;
-    this.tracker = new Tracker(scope, selection, columns, run);
+    this.tracker = new Tracker(context, selection, columns, run);
     this.isOnPage = (row) => after === undefined || isAfter(row, after);
     this.#keyOf = compileKey(key);
     this.#keyFields = key.map((field) => ({ via: [], path: [field] }));
     const routes = routesOf(where);
-    // Related rows can have many windows, so each gets one route.
-    this.#routes = key.length > 0 && routes.length > 1 ? [[]] : routes;
-    scope.cleanups.push(() => this.#windows.forEach(unwatch));
+    // A relation can have many windows. Rather than several routes each, they get one that filters by the key alone.
+    const isRelation = key.length > 0;
+    this.#routes = isRelation && routes.length > 1 ? [UNFILTERED] : routes;
+    context.cleanups.push(() => this.#windows.forEach(unwatch));
   }
 
   /** The fields that identify an item's row. */
@@ -77,17 +97,21 @@ export abstract class Operator<W extends Window = Window> {
 
   /** Returns the window for a key, which is read unless it is open already. */
   open(key: readonly KeyPart[] | undefined, run: Run): Window {
-    const id = key && idOfAll(key);
+    const id = key === undefined ? undefined : idOfAll(key);
     const known = this.#windows.get(id);
     if (known !== undefined) return known;
     const window = this.read({ id, key, items: [], owners: new Set(), result: undefined, unwatch: [] }, run);
     this.#windows.set(id, window);
-    if (key === undefined) return window;
-    const filters = this.#keyFields.map((field, i) => ({ field, value: key[i] }));
-    window.unwatch = this.#routes.map((route) =>
-      this.scope.router.add(this.selection.table, [...route, ...filters], this.tracker.watcher),
-    );
+    if (key !== undefined) this.#watch(window, key);
     return window;
+  }
+
+  /** Routes the changes of rows that can belong to a window to the tracker. */
+  #watch(window: Window, key: readonly KeyPart[]): void {
+    const keyFilters = this.#keyFields.map((field, i) => ({ field, value: key[i] }));
+    window.unwatch = this.#routes.map((route) =>
+      this.context.router.add(this.selection.table, [...route, ...keyFilters], this.tracker.watcher),
+    );
   }
 
   /** The items that are part of the result. */
@@ -97,7 +121,8 @@ export abstract class Operator<W extends Window = Window> {
 
   /** The result that consists of these values. */
   resultOf(values: readonly unknown[]): unknown {
-    return this.selection.one ? (values[0] ?? null) : values;
+    if (!this.selection.one) return values;
+    return values[0] ?? null;
   }
 
   /** Closes a window if this was its last owner. */
@@ -111,9 +136,11 @@ export abstract class Operator<W extends Window = Window> {
 
   /** The open window that a row belongs to, if it meets the condition. */
   protected windowOf(row: Row | undefined, run: Run): W | undefined {
-    const key = row && this.#keyOf(row);
-    const window = key && this.#windows.get(idOfAll(key));
-    return window && this.tracker.matches(row, run) ? window : undefined;
+    if (row === undefined) return undefined;
+    const key = this.#keyOf(row);
+    if (key === undefined) return undefined;
+    const window = this.#windows.get(idOfAll(key));
+    return window !== undefined && this.tracker.matches(row, run) ? window : undefined;
   }
 }
 

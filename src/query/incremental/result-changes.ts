@@ -17,43 +17,77 @@ export interface ResultChanges<R> {
   readonly changed: readonly (ResultRow<R> & { readonly to: number })[];
 }
 
-type Lists = { readonly [K in keyof ResultChanges<unknown>]: ResultChanges<unknown>[K][number][] };
+type MutableChanges = { readonly [K in keyof ResultChanges<unknown>]: ResultChanges<unknown>[K][number][] };
 
-/** Compares two results by merging them, since both have the same order. */
+/** Compares two results of one query. */
 export function changesBetween(
   old: readonly Item[],
   now: readonly Item[],
   compare: Operator['compare'],
   keyOf: (item: Item) => unknown,
 ): ResultChanges<unknown> {
-  const changes: Lists = { removed: [], added: [], moved: [], changed: [] };
-  const left = new Map<unknown, number>();
-  const entered: number[] = [];
+  const changes: MutableChanges = { removed: [], added: [], moved: [], changed: [] };
   const rowOf = (item: Item): ResultRow<unknown> => ({ key: keyOf(item), row: item.value });
-  const noteContent = (from: number, to: number): void => {
+  const compareContent = (from: number, to: number): void => {
     if (old[from]!.value !== now[to]!.value) changes.changed.push({ ...rowOf(now[to]!), to });
   };
-  for (let from = 0, to = 0; from < old.length || to < now.length;) {
-    const a = old[from];
-    const b = now[to];
-    if (a === b) {
-      from = from + 1;
-      to = to + 1;
-    } else if (a && b && Object.is(a.id, b.id)) noteContent(from++, to++);
-    else if (a && (!b || compare(a, b) < 0)) left.set(a.id, from++);
-    else entered.push(to++);
-  }
-  for (const to of entered) {
-    const from = left.get(now[to]!.id);
-    left.delete(now[to]!.id);
-    if (from === undefined) changes.added.push({ ...rowOf(now[to]!), to });
-    else {
-      changes.moved.push({ ...rowOf(now[to]!), from, to });
-      noteContent(from, to);
+  const { departures, arrivals } = align(old, now, compare, compareContent);
+  // A row that has left one place and arrived at another has moved.
+  for (const to of arrivals) {
+    const item = now[to]!;
+    const from = departures.get(item.id);
+    if (from === undefined) {
+      changes.added.push({ ...rowOf(item), to });
+    } else {
+      departures.delete(item.id);
+      changes.moved.push({ ...rowOf(item), from, to });
+      compareContent(from, to);
     }
   }
-  for (const from of left.values()) changes.removed.push({ ...rowOf(old[from]!), from });
+  for (const from of departures.values()) changes.removed.push({ ...rowOf(old[from]!), from });
   return changes;
+}
+
+interface Alignment {
+  /** The old positions of the rows that have left their place, by id. */
+  readonly departures: Map<unknown, number>;
+  /** The new positions of the rows that were not in that place before. */
+  readonly arrivals: readonly number[];
+}
+
+/**
+ * Walks through two lists together, which works because both are in the same order.
+ *
+ * @param onReplaced is called for each row that has kept its place, but has a new item
+ */
+function align(
+  old: readonly Item[],
+  now: readonly Item[],
+  compare: Operator['compare'],
+  onReplaced: (from: number, to: number) => void,
+): Alignment {
+  const departures = new Map<unknown, number>();
+  const arrivals: number[] = [];
+  let from = 0;
+  let to = 0;
+  while (from < old.length && to < now.length) {
+    const oldItem = old[from]!;
+    const newItem = now[to]!;
+    if (oldItem === newItem || Object.is(oldItem.id, newItem.id)) {
+      if (oldItem !== newItem) onReplaced(from, to);
+      from++;
+      to++;
+    } else if (compare(oldItem, newItem) < 0) {
+      departures.set(oldItem.id, from);
+      from++;
+    } else {
+      arrivals.push(to);
+      to++;
+    }
+  }
+  for (; from < old.length; from++) departures.set(old[from]!.id, from);
+  for (; to < now.length; to++) arrivals.push(to);
+  return { departures, arrivals };
 }
 
 /**
@@ -69,13 +103,19 @@ export function changesBetween(
  * ```
  */
 export function applyChanges<R>(rows: readonly R[], { removed, added, moved, changed }: ResultChanges<R>): R[] {
-  const left = new Set([...removed, ...moved].map(({ from }) => from));
-  const entered = new Map([...added, ...moved].map((one) => [one.to, one]));
-  const kept = rows.filter((_, from) => !left.has(from));
+  const departures = new Set([...removed, ...moved].map(({ from }) => from));
+  const arrivals = new Map([...added, ...moved].map(({ to, row }) => [to, row]));
+  const staying = rows.filter((_, from) => !departures.has(from));
+  const result: R[] = [];
   let next = 0;
-  const result = Array.from({ length: kept.length + entered.size }, (_, to): R =>
-    entered.has(to) ? entered.get(to)!.row : kept[next++]!,
-  );
+  for (let to = 0; to < staying.length + arrivals.size; to++) {
+    if (arrivals.has(to)) {
+      result.push(arrivals.get(to) as R);
+    } else {
+      result.push(staying[next] as R);
+      next++;
+    }
+  }
   for (const { to, row } of changed) result[to] = row;
   return result;
 }

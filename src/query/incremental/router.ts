@@ -1,14 +1,26 @@
+// The router finds the watchers that a change concerns. The routes of each table form a trie, in which a field is read
+// once for all filters on it, and its value is looked up in a hash table and an interval tree.
+//
+// Callers can rely on this:
+// - A watcher is called if the row passes all filters of one of its routes, either before or after the change. A filter
+//   on related rows reads them in the same state as the row.
+// - A watcher may also be called for other changes, and more than once for one change. It is only a hint where to look.
+// - Routing does not fail if related rows cannot be read: the row then passes the filters on them.
+// - Removing the last watcher of a route frees the nodes that only this route needed.
+//
+// Callers must not add or remove routes from within a watcher. Routes are not counted: if a watcher is added to equal
+// routes twice, the first removal ends both.
+
 import { isKeyPart } from '../../codecs/keys/key.js';
-import { IntervalTree, type IntervalEntry } from '../../projections/views/live/interval-tree.js';
+import { IntervalTree } from '../../projections/views/live/interval-tree.js';
 import { ALWAYS } from '../checked-query.js';
 import { lower } from '../engine/condition.js';
 import { compileRead } from '../engine/read.js';
 import type { Run } from '../engine/run.js';
 import { compileKey, compilePath, idOf, idOfAll } from '../engine/values.js';
-import type { Field, Filter, Route } from './routes.js';
+import type { FilterField, Filter, Route } from './routes.js';
 import type { RowChange, Step } from './step.js';
 
-/** Gets the changes that pass its routes, possibly more than once. */
 export type Watcher = (change: RowChange) => void;
 
 /** The end of a sequence of filters. */
@@ -32,22 +44,22 @@ interface Branch {
 /** With so few filters on a field of related rows, it is cheaper to let a row pass them than to read those rows. */
 const FEW_FILTERS = 4;
 
-const fieldIds = new WeakMap<Field, string>();
+/** The windows of a relation share their fields, so the text that identifies a field is computed once. */
+const fieldIds = new WeakMap<FilterField, string>();
 
-/**
- * Finds the watchers that a change concerns. The routes of each table form a trie, in which a field is read once for
- * all filters on it, and its value is looked up in a hash table and an interval tree.
- */
 export class Router {
   readonly #tables = new Map<string, Node>();
 
   /** Returns a function that removes the watcher from the route. */
   add(table: string, route: Route, watcher: Watcher): () => void {
-    if (!this.#tables.has(table)) this.#tables.set(table, {});
-    const node = route.reduce(nodeAfter, this.#tables.get(table)!);
-    (node.watchers ??= new Set()).add(watcher);
+    const root = this.#tables.get(table) ?? {};
+    this.#tables.set(table, root);
+    const node = route.reduce(nodeAfter, root);
+    node.watchers ??= new Set();
+    const { watchers } = node;
+    watchers.add(watcher);
     return () => {
-      if (node.watchers!.delete(watcher)) prune(node);
+      if (watchers.delete(watcher)) detachIfUnused(node);
     };
   }
 
@@ -62,11 +74,13 @@ export class Router {
 
 function visit({ watchers, branches }: Node, row: unknown, run: Run, change: RowChange): void {
   if (watchers !== undefined) for (const watcher of watchers) watcher(change);
-  if (branches !== undefined)
-    for (const branch of branches.values()) for (const node of passed(branch, row, run)) visit(node, row, run, change);
+  if (branches === undefined) return;
+  for (const branch of branches.values())
+    for (const node of nodesPassed(branch, row, run)) visit(node, row, run, change);
 }
 
-function passed({ read, readsOtherRows, nodes, intervals }: Branch, row: unknown, run: Run): Iterable<Node> {
+/** The nodes of the filters in a branch that a row passes, and possibly of others. */
+function nodesPassed({ read, readsOtherRows, nodes, intervals }: Branch, row: unknown, run: Run): Iterable<Node> {
   if (readsOtherRows && nodes.size <= FEW_FILTERS) return nodes.values();
   let values: readonly unknown[];
   try {
@@ -86,43 +100,56 @@ function passed({ read, readsOtherRows, nodes, intervals }: Branch, row: unknown
 
 /** Finds or adds the node that a filter leads to. */
 function nodeAfter(parent: Node, { field, value, interval }: Filter): Node {
-  const branches = (parent.branches ??= new Map<string, Branch>());
-  const name = fieldIds.get(field) ?? JSON.stringify(field);
-  fieldIds.set(field, name);
-  if (!branches.has(name)) {
-    const readsOtherRows = field.via.length > 0;
-    branches.set(name, { read: compileField(field), readsOtherRows, nodes: new Map(), intervals: new IntervalTree() });
-  }
-  const { nodes, intervals } = branches.get(name)!;
+  parent.branches ??= new Map();
+  const { branches } = parent;
+  const fieldId = idOfField(field);
+  const branch = branches.get(fieldId) ?? emptyBranch(field);
+  branches.set(fieldId, branch);
+  const { nodes, intervals } = branch;
   const id = idOf(interval ?? value);
-  if (nodes.has(id)) return nodes.get(id)!;
+  const known = nodes.get(id);
+  if (known !== undefined) return known;
   const node: Node = {
     detach() {
       nodes.delete(id);
       if (entry !== undefined) intervals.remove(entry, node);
-      if (nodes.size === 0) branches.delete(name);
-      prune(parent);
+      if (nodes.size === 0) branches.delete(fieldId);
+      detachIfUnused(parent);
     },
   };
-  const entry: IntervalEntry<Node> | undefined = interval && intervals.add(interval, node);
+  const entry = interval === undefined ? undefined : intervals.add(interval, node);
   nodes.set(id, node);
   return node;
 }
 
-function prune(node: Node): void {
-  if (!node.watchers?.size && !node.branches?.size) node.detach?.();
+function idOfField(field: FilterField): string {
+  const id = fieldIds.get(field) ?? JSON.stringify(field);
+  fieldIds.set(field, id);
+  return id;
 }
 
-function compileField({ via, path, within, ignoreCase }: Field): Branch['read'] {
+function emptyBranch(field: FilterField): Branch {
+  const readsOtherRows = field.via.length > 0;
+  return { read: compileField(field), readsOtherRows, nodes: new Map(), intervals: new IntervalTree() };
+}
+
+function detachIfUnused({ watchers, branches, detach }: Node): void {
+  const hasWatchers = watchers !== undefined && watchers.size > 0;
+  const hasBranches = branches !== undefined && branches.size > 0;
+  if (!hasWatchers && !hasBranches) detach?.();
+}
+
+function compileField({ via, path, within, ignoreCase }: FilterField): Branch['read'] {
   const read = compilePath(path);
   if (via.length === 0 && within === undefined && !ignoreCase) return (row) => [read(row)];
-  const joins = via.map(
-    ({ table, from, key }) => [compileKey(from), compileRead({ table, key, where: ALWAYS })] as const,
-  );
-  const readElement = within && compilePath(within);
+  const joins = via.map(({ table, from, key }) => ({
+    keyOf: compileKey(from),
+    find: compileRead({ table, key, where: ALWAYS }),
+  }));
+  const readElement = within === undefined ? undefined : compilePath(within);
   return (row, run) => {
     let rows = [row];
-    for (const [keyOf, lookup] of joins) rows = distinctKeys(rows, keyOf).flatMap((key) => lookup(run, key));
+    for (const { keyOf, find } of joins) rows = distinctKeys(rows, keyOf).flatMap((key) => find(run, key));
     let values = rows.map(read);
     if (readElement !== undefined) values = values.filter(Array.isArray).flat().map(readElement);
     return ignoreCase ? values.map(lower) : values;

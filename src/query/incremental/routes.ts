@@ -1,10 +1,11 @@
 import { isKeyPart, type KeyPart } from '../../codecs/keys/key.js';
 import { FULL_RANGE, type KeyInterval } from '../../codecs/keys/key-range.js';
 import type { Comparison, Condition, Link, Path } from '../checked-query.js';
+import { INEQUALITIES, isComparison, isInequality } from '../engine/comparisons.js';
 import { conjunctsOf, lower } from '../engine/condition.js';
 
 /** The values that a filter looks at: those at `path` in a row, or in the rows that `via` leads to. */
-export interface Field {
+export interface FilterField {
   readonly via: readonly Pick<Link, 'table' | 'from' | 'key'>[];
   readonly path: Path;
   /** Set for the elements of the array at `path`: the path within each of them. */
@@ -14,13 +15,16 @@ export interface Field {
 
 /** A row passes if one of the field's values lies in `interval`, or, without an interval, equals `value`. */
 export interface Filter {
-  readonly field: Field;
+  readonly field: FilterField;
   readonly value?: unknown;
   readonly interval?: KeyInterval;
 }
 
 /** Filters that a row must all pass. */
 export type Route = readonly Filter[];
+
+/** The route that every row passes. */
+export const UNFILTERED: Route = [];
 
 /** Alternatives in several parts of an `and` multiply. Parts that would lead to more routes than this are left out. */
 const ROUTES_MAX = 64;
@@ -29,17 +33,24 @@ const ROUTES_MAX = 64;
 export function routesOf(condition: Condition): readonly Route[] {
   const conjuncts = conjunctsOf(condition);
   let routes: readonly Route[] = [rangesOf(conjuncts)];
-  for (const part of conjuncts.map(alternativesOf).sort((a, b) => b.length - a.length)) {
-    if (routes.length > 1 && part.length > 1 && routes.length * part.length > ROUTES_MAX) continue;
-    routes = routes.flatMap((route) => part.map((filters) => [...route, ...filters]));
+  // The part with the most alternatives goes first, because the first one is never left out.
+  const parts = conjuncts.map(alternativesOf).sort((a, b) => b.length - a.length);
+  for (const alternatives of parts) {
+    const multiplies = routes.length > 1 && alternatives.length > 1;
+    if (multiplies && routes.length * alternatives.length > ROUTES_MAX) continue;
+    routes = routes.flatMap((route) => alternatives.map((filters) => [...route, ...filters]));
   }
-  return routes.map((route) => route.toSorted((a, b) => costOf(a) - costOf(b)));
+  return routes.map((route) => route.toSorted(cheaperFirst));
 }
 
-function costOf({ field, interval }: Filter): number {
-  return 2 * field.via.length + (interval === undefined ? 0 : 1);
+/** Filters that follow fewer links come first; among those, equalities come before intervals. */
+function cheaperFirst(a: Filter, b: Filter): number {
+  const byLinks = a.field.via.length - b.field.via.length;
+  if (byLinks !== 0) return byLinks;
+  return Number(a.interval !== undefined) - Number(b.interval !== undefined);
 }
 
+/** The routes for one part of an `and`. Comparisons add no filter here, because `rangesOf` combines them. */
 function alternativesOf(condition: Condition): readonly Route[] {
   switch (condition.kind) {
     case 'in': {
@@ -55,16 +66,18 @@ function alternativesOf(condition: Condition): readonly Route[] {
       return withFields(where, (field) => ({ ...field, via: [{ table, from, key }, ...field.via] }));
     }
     case 'some':
-      return withFields(condition.where, (field) =>
-        field.within === undefined ? { ...field, path: condition.path, within: field.path } : undefined,
-      );
+      return withFields(condition.where, (field) => {
+        // A field cannot describe the elements of an array within an element.
+        if (field.within !== undefined) return undefined;
+        return { ...field, path: condition.path, within: field.path };
+      });
     default:
-      return [[]];
+      return [UNFILTERED];
   }
 }
 
 /** The routes of an inner condition as seen from the outer row, without the filters for which there is no field. */
-function withFields(condition: Condition, outer: (field: Field) => Field | undefined): readonly Route[] {
+function withFields(condition: Condition, outer: (field: FilterField) => FilterField | undefined): readonly Route[] {
   return routesOf(condition).map((route) =>
     route.flatMap((filter) => {
       const field = outer(filter.field);
@@ -77,21 +90,29 @@ function withFields(condition: Condition, outer: (field: Field) => Field | undef
 function rangesOf(conjuncts: readonly Condition[]): Route {
   const ranges = new Map<string, Filter>();
   for (const condition of conjuncts) {
-    if (!('value' in condition) || !isKeyPart(condition.value)) continue;
+    if (!isComparison(condition) || !isKeyPart(condition.value)) continue;
     const { kind, path, ignoreCase, value } = condition;
+    const bounds = boundsOf(kind, ignoreCase ? lower(value) : value);
+    if (bounds === undefined) continue;
     const field = { via: [], path, ignoreCase };
     const id = JSON.stringify(field);
-    const bounds = boundsOf(kind, ignoreCase ? lower(value) : value);
-    if (bounds !== undefined)
-      ranges.set(id, { field, interval: { ...(ranges.get(id)?.interval ?? FULL_RANGE), ...bounds } });
+    const interval = ranges.get(id)?.interval ?? FULL_RANGE;
+    ranges.set(id, { field, interval: { ...interval, ...bounds } });
   }
   return [...ranges.values()];
 }
 
+/** The sides of a value on which a bound can lie. */
+const BELOW = -1;
+const ABOVE = 1;
+
+/** The ends of an interval that a comparison sets. Undefined for `endsWith` and `contains`, which set none. */
 function boundsOf(kind: Comparison['kind'], value: KeyPart): Partial<KeyInterval> | undefined {
-  const isPrefix = kind === 'startsWith';
-  const at = (side: -1 | 1) => ({ parts: [value], side, isPrefix });
-  if (isPrefix) return { low: at(-1), high: at(1) };
-  if (kind === 'gt' || kind === 'gte') return { low: at(kind === 'gt' ? 1 : -1) };
-  return kind === 'lt' || kind === 'lte' ? { high: at(kind === 'lt' ? -1 : 1) } : undefined;
+  const parts = [value];
+  if (kind === 'startsWith')
+    return { low: { parts, side: BELOW, isPrefix: true }, high: { parts, side: ABOVE, isPrefix: true } };
+  if (!isInequality(kind)) return undefined;
+  const { bounds, isInclusive } = INEQUALITIES[kind];
+  if (bounds === 'low') return { low: { parts, side: isInclusive ? BELOW : ABOVE, isPrefix: false } };
+  return { high: { parts, side: isInclusive ? ABOVE : BELOW, isPrefix: false } };
 }

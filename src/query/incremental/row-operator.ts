@@ -10,8 +10,8 @@ import { compileKey, compilePath } from '../engine/values.js';
 import { GroupOperator } from './group-operator.js';
 import { Operator, type Item, type Window } from './operator.js';
 import { insertSorted, removeSorted } from './sorted.js';
-import type { Step } from './step.js';
-import type { Scope } from './tracker.js';
+import type { RowChange, Step } from './step.js';
+import type { QueryContext } from './tracker.js';
 
 interface RowWindow extends Window {
   /** True if no row follows the items. */
@@ -29,6 +29,7 @@ interface Relation {
   readonly keyOf: (row: unknown) => KeyPart[] | undefined;
 }
 
+/** What a batch does to one window. */
 interface Edit {
   readonly removed: RowItem[];
   readonly added: RowItem[];
@@ -37,8 +38,9 @@ interface Edit {
 /** A window keeps twice its limit, and at least this many rows more, so that few removals have to read the table. */
 const SPARE_MIN = 4;
 
-export function operatorFor(scope: Scope, selection: Selection, run: Run): Operator {
-  return new (selection.group === undefined ? RowOperator : GroupOperator)(scope, selection, run);
+export function operatorFor(context: QueryContext, selection: Selection, run: Run): Operator {
+  if (selection.group === undefined) return new RowOperator(context, selection, run);
+  return new GroupOperator(context, selection, selection.group, run);
 }
 
 /** Keeps the first rows of a selection, with their related rows. */
@@ -48,40 +50,27 @@ class RowOperator extends Operator<RowWindow> {
   readonly #relations: readonly Relation[];
   readonly #find: FindRows;
   readonly #orderValues: readonly ((row: Row) => unknown)[];
-  /** The items of all windows. */
+  /** The items of all windows, by id. */
   readonly #items = new Map<unknown, RowItem>();
 
-  constructor(scope: Scope, selection: Selection, run: Run) {
-    super(scope, selection, [], run);
+  constructor(context: QueryContext, selection: Selection, run: Run) {
+    super(context, selection, [], run);
     this.identity = this.tracker.primaryKey;
     this.#capacity = this.limit + Math.max(this.limit, SPARE_MIN);
-    this.#relations = selection.with.map((one) => ({
-      operator: operatorFor(scope, one, run),
-      keyOf: compileKey(one.from),
+    this.#relations = selection.with.map((included) => ({
+      operator: operatorFor(context, included, run),
+      keyOf: compileKey(included.from),
     }));
     this.#find = compileRead({ ...selection, limit: this.#capacity });
     this.#orderValues = selection.order.map(({ path }) => compilePath(path));
   }
 
   update(step: Step): Iterable<Window> {
-    for (const { operator } of this.#relations)
-      for (const window of operator.update(step))
-        if (this.#renew(operator, window)) for (const { id, row } of window.owners) this.tracker.touch(id, row);
+    this.#updateRelations(step);
     const changes = this.tracker.take(step);
     if (changes.size === 0) return [];
-    const edits = new Map<RowWindow, Edit>();
-    const editOf = (window: RowWindow): Edit =>
-      edits.get(window) ?? edits.set(window, { removed: [], added: [] }).get(window)!;
-    const left = new Map<unknown, RowItem>();
-    for (const [id, { after }] of changes) {
-      const old = this.#items.get(id);
-      if (old !== undefined) editOf(old.window).removed.push(old);
-      if (old !== undefined) left.set(id, old);
-      this.#items.delete(id);
-      const window = this.windowOf(after, step.after);
-      if (window !== undefined && this.isOnPage(after!)) editOf(window).added.push(this.#itemOf(window, after!));
-    }
-    for (const [window, edit] of edits) this.#edit(window, edit, step.after, left);
+    const { edits, replaced } = this.#editsFor(changes, step.after);
+    for (const [window, edit] of edits) this.#apply(window, edit, step.after, replaced);
     // Last, so that related rows which a new item shares with an old one are not read again.
     for (const { removed } of edits.values()) for (const item of removed) this.#releaseRelated(item);
     return edits.keys();
@@ -90,7 +79,7 @@ class RowOperator extends Operator<RowWindow> {
   protected read(empty: Window, run: Run): RowWindow {
     const window = Object.assign(empty, { isComplete: false });
     this.#refill(window, run);
-    this.#show(this.shown(window), run);
+    this.#computeValues(this.shown(window), run);
     return window;
   }
 
@@ -101,24 +90,61 @@ class RowOperator extends Operator<RowWindow> {
     }
   }
 
-  /** Adds the items for which there is no more room to `removed`. @param left what the batch has removed, by id */
-  #edit(window: RowWindow, { removed, added }: Edit, run: Run, left: ReadonlyMap<unknown, Item>): void {
+  /** Updates the related rows. An item that contains a changed result counts as changed itself. */
+  #updateRelations(step: Step): void {
+    for (const { operator } of this.#relations) {
+      for (const window of operator.update(step)) {
+        const hasChanged = refreshResult(operator, window);
+        if (hasChanged) for (const { id, row } of window.owners) this.tracker.touch(id, row);
+      }
+    }
+  }
+
+  /** Each changed row loses its old item, which is returned in `replaced`, and gets a new one if it is in a window. */
+  #editsFor(changes: ReadonlyMap<unknown, RowChange>, run: Run) {
+    const edits = new Map<RowWindow, Edit>();
+    const replaced = new Map<unknown, RowItem>();
+    for (const [id, { after }] of changes) {
+      const old = this.#items.get(id);
+      if (old !== undefined) {
+        editOf(edits, old.window).removed.push(old);
+        replaced.set(id, old);
+        this.#items.delete(id);
+      }
+      if (after === undefined) continue;
+      const window = this.windowOf(after, run);
+      if (window !== undefined && this.isOnPage(after)) editOf(edits, window).added.push(this.#itemOf(window, after));
+    }
+    return { edits, replaced };
+  }
+
+  /** Applies an edit to a window, and adds the items for which there is no more room to its `removed`. */
+  #apply(window: RowWindow, { removed, added }: Edit, run: Run, replaced: ReadonlyMap<unknown, Item>): void {
     const kept = removeSorted(window.items, removed, this.compare);
-    const last = kept.at(-1);
-    // Unknown rows may lie between the last item and a row that follows it.
-    const known = window.isComplete ? added : added.filter((item) => last && this.compare(item, last) < 0);
-    for (const item of known) this.#items.set(item.id, item);
-    window.items = insertSorted(kept, known, this.compare);
+    // In an incomplete window, unknown rows may lie between the last item and a row that follows it.
+    const inserted = window.isComplete ? added : this.#itemsBefore(kept.at(-1), added);
+    for (const item of inserted) this.#items.set(item.id, item);
+    window.items = insertSorted(kept, inserted, this.compare);
+    this.#evictSurplus(window, removed);
+    if (!window.isComplete && window.items.length < this.limit) this.#refill(window, run);
+    // Without a limit, all other items are shown already, and there may be many.
+    this.#computeValues(this.limit === Infinity ? inserted : this.shown(window), run, replaced);
+  }
+
+  #itemsBefore(last: Item | undefined, items: readonly RowItem[]): readonly RowItem[] {
+    return last === undefined ? [] : items.filter((item) => this.compare(item, last) < 0);
+  }
+
+  #evictSurplus(window: RowWindow, evicted: RowItem[]): void {
     while (window.items.length > this.#capacity) {
       const item = window.items.pop() as RowItem;
       this.#items.delete(item.id);
-      removed.push(item);
+      evicted.push(item);
       window.isComplete = false;
     }
-    if (!window.isComplete && window.items.length < this.limit) this.#refill(window, run);
-    this.#show(this.limit === Infinity ? known : this.shown(window), run, left);
   }
 
+  /** Reads the rows that follow the last item, until the window is full. */
   #refill(window: RowWindow, run: Run): void {
     const last = window.items.at(-1);
     const after = last === undefined ? this.selection.after : this.#orderValues.map((read) => read(last.row));
@@ -137,21 +163,23 @@ class RowOperator extends Operator<RowWindow> {
   }
 
   /** Computes the values that items lack. One that equals the value of the replaced item keeps its identity. */
-  #show(items: readonly Item[], run: Run, left?: ReadonlyMap<unknown, Item>): void {
+  #computeValues(items: readonly Item[], run: Run, replaced?: ReadonlyMap<unknown, Item>): void {
     for (const item of items as readonly RowItem[]) {
       if (item.related !== undefined) continue;
       item.related = this.#relations.map((relation) => this.#openRelated(relation, item, run));
       const results = item.related.map(({ result }) => result);
-      const row = this.scope.development ? protect(item.row) : item.row;
+      const row = this.context.development ? protect(item.row) : item.row;
       const value = project(this.selection, row, results);
-      const old = left?.get(item.id)?.value;
-      item.value = equalPlain(old, value) ? old : value === row ? row : Object.freeze(value);
+      const oldValue = replaced?.get(item.id)?.value;
+      if (equalPlain(oldValue, value)) item.value = oldValue;
+      else item.value = value === row ? row : Object.freeze(value);
     }
   }
 
   #openRelated({ operator, keyOf }: Relation, owner: Item, run: Run): Window {
     const window = operator.open(keyOf(owner.row), run);
-    if (window.owners.size === 0) this.#renew(operator, window);
+    const isNew = window.owners.size === 0;
+    if (isNew) refreshResult(operator, window);
     window.owners.add(owner);
     return window;
   }
@@ -159,12 +187,21 @@ class RowOperator extends Operator<RowWindow> {
   #releaseRelated(item: RowItem): void {
     item.related?.forEach((window, i) => this.#relations[i]!.operator.release(window, item));
   }
+}
 
-  /** Computes the result of a window of related rows. Returns true if it has changed. */
-  #renew(operator: Operator, window: Window): boolean {
-    const result = operator.resultOf(operator.shown(window).map(({ value }) => value));
-    if (equalPlain(window.result, result)) return false;
-    window.result = Object.freeze(result);
-    return true;
+function editOf(edits: Map<RowWindow, Edit>, window: RowWindow): Edit {
+  let edit = edits.get(window);
+  if (edit === undefined) {
+    edit = { removed: [], added: [] };
+    edits.set(window, edit);
   }
+  return edit;
+}
+
+/** Computes the result of a window of related rows. Returns true if it has changed. */
+function refreshResult(operator: Operator, window: Window): boolean {
+  const result = operator.resultOf(operator.shown(window).map(({ value }) => value));
+  if (equalPlain(window.result, result)) return false;
+  window.result = Object.freeze(result);
+  return true;
 }

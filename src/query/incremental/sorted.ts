@@ -15,7 +15,7 @@ export function positionOf<A>(list: readonly A[], item: A, compare: Comparator<A
   return low;
 }
 
-/** Removes items from a sorted list that has them, and no equal ones. Returns the list, or a new one. */
+/** Removes items from a sorted list, which must have each of them and no ties. Returns the list, or a new one. */
 export function removeSorted<A>(list: A[], items: readonly A[], compare: Comparator<A>): A[] {
   if (items.length > SPLICES_MAX) {
     const isRemoved = new Uint8Array(list.length);
@@ -36,10 +36,11 @@ export function insertSorted<A>(list: A[], items: readonly A[], compare: Compara
 /** Merges by binary search, so that most items of a long list are only copied, and never compared. */
 function merged<A>(list: readonly A[], sorted: readonly A[], compare: Comparator<A>): A[] {
   const result: A[] = [];
-  let from = 0;
+  let copied = 0;
   for (const item of sorted) {
-    for (const to = positionOf(list, item, compare); from < to; from++) result.push(list[from]!);
+    const position = positionOf(list, item, compare);
+    for (; copied < position; copied++) result.push(list[copied]!);
     result.push(item);
   }
-  return result.concat(list.slice(from));
+  return result.concat(list.slice(copied));
 }

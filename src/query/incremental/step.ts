@@ -7,7 +7,7 @@ export type RowChange = Pick<AnyChange, 'before' | 'after'>;
 
 /** A batch, with the states before and after it. */
 export class Step {
-  /** By table, then by the id of the row. Most steps need none. */
+  /** By table, then by the id of the row. It is built on demand, because most steps do not need it. */
   #byRow: Map<string, Map<unknown, RowChange>> | undefined;
 
   constructor(
@@ -18,11 +18,22 @@ export class Step {
 
   /** The change that has led to a row of the state after the batch. Both sides are the row if there was none. */
   changeOf(table: string, row: Row, idOf: (row: Row) => unknown): RowChange {
-    let rows = (this.#byRow ??= new Map()).get(table);
-    if (rows === undefined) {
-      const own = this.changes.filter((change) => change.table === table);
-      this.#byRow.set(table, (rows = new Map(own.map((change) => [idOf(change.after ?? change.before!), change]))));
-    }
-    return rows.get(idOf(row)) ?? { before: row, after: row };
+    return this.#changesIn(table, idOf).get(idOf(row)) ?? { before: row, after: row };
   }
+
+  #changesIn(table: string, idOf: (row: Row) => unknown): ReadonlyMap<unknown, RowChange> {
+    this.#byRow ??= new Map();
+    let byId = this.#byRow.get(table);
+    if (byId === undefined) {
+      const changes = this.changes.filter((change) => change.table === table);
+      byId = new Map(changes.map((change) => [idOf(changedRow(change)), change]));
+      this.#byRow.set(table, byId);
+    }
+    return byId;
+  }
+}
+
+/** A version of the row that a change is about. Both versions have the same primary key. */
+export function changedRow({ before, after }: RowChange): Row {
+  return after ?? before!;
 }

@@ -1,17 +1,33 @@
+// A tracker collects the rows of a source that a batch may have changed for a query: those that the batch wrote, and
+// those that are joined to changed rows by the condition or by a column. For the latter, it has a tracker for each
+// link, and follows the link backwards from the rows that this one reports.
+//
+// Its owner must:
+// 1. Add `watcher` to routes that every row it needs will pass. The tracker adds the routes of its links itself.
+// 2. Call `take` once for each batch that has scheduled the query, after routing and after its own calls of `touch`.
+//
+// The owner can rely on this:
+// - `take` returns every row that passed one of those routes before or after the batch wrote it. It also returns every
+//   row that, through a change of related rows, has begun or ceased to match, or matches and has another value in a
+//   column. The tracker of a link may leave out rows that nothing in the query is joined to.
+// - It returns each row once, as it was before the batch and as it is after it. It may also return rows that have not
+//   changed, or that meet the condition in neither state.
+// - The tracker keeps no rows between batches.
+
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { Column, Condition, Link, Source } from '../checked-query.js';
 import { conjunctsOf, linksOf } from '../engine/condition.js';
 import { compileColumn } from '../engine/groups.js';
-import { compileRead, compileTest } from '../engine/read.js';
+import { compileRead, compileTest, type FindRows } from '../engine/read.js';
 import { readerOf, type Run } from '../engine/run.js';
-import { compileKey, idOfAll } from '../engine/values.js';
+import { compileKey, idOf, idOfAll } from '../engine/values.js';
 import { distinctKeys, type Router, type Watcher } from './router.js';
 import { routesOf } from './routes.js';
-import type { RowChange, Step } from './step.js';
+import { changedRow, type RowChange, type Step } from './step.js';
 
 /** What the parts of one live query have in common. */
-export interface Scope {
+export interface QueryContext {
   readonly router: Router;
   /** Called when the query ends. */
   readonly cleanups: (() => void)[];
@@ -24,43 +40,39 @@ export interface Scope {
 /** Finds the rows whose related rows have changed in a way that the query can see. */
 type LinkTracker = (step: Step) => readonly Row[];
 
-/**
- * Collects the rows of a source that a batch may have changed for the query: those that it wrote, and those that are
- * joined to changed rows by the condition or by a column. It keeps nothing between batches.
- */
 export class Tracker {
   readonly primaryKey: readonly string[];
   readonly idOf: (row: Row) => unknown;
   readonly matches: (row: Row, run: Run) => boolean;
-  /** The caller adds it to the routes of the rows that it needs. */
   readonly watcher: Watcher;
   readonly #table: string;
   readonly #links: readonly LinkTracker[];
   #changes = new Map<unknown, RowChange>();
 
-  /** @param reachable holds for the rows that are joined to a row of the query, if this is a link */
+  /** @param reachable for the tracker of a link: conditions that hold for the rows which the query is joined to */
   constructor(
-    scope: Scope,
+    context: QueryContext,
     { table, where }: Source,
     columns: readonly Column[],
     run: Run,
     reachable: readonly Condition[] = [],
   ) {
-    const key = (this.primaryKey = readerOf(run.view, table).statistics.definition.primaryKey);
-    const [first] = key as [string];
-    this.idOf = key.length === 1 ? (row) => idOfAll([row[first]]) : (row) => idOfAll(key.map((field) => row[field]));
+    this.primaryKey = readerOf(run.view, table).statistics.definition.primaryKey;
+    this.idOf = compileRowId(this.primaryKey);
     this.matches = compileTest(where);
     this.watcher = (change) => {
-      if (scope.schedule()) this.#changes.set(this.idOf(change.after ?? change.before!), change);
+      const isNeeded = context.schedule();
+      if (isNeeded) this.#changes.set(this.idOf(changedRow(change)), change);
     };
     this.#table = table;
-    const parent = { table, own: conjunctsOf(where).filter((part) => linksOf(part).length === 0), reachable };
-    this.#links = [
-      ...linksOf(where).map((link) => trackLink(scope, parent, link, [], run)),
-      ...columns.flatMap(({ via: [link, ...via], path }) =>
-        link ? trackLink(scope, parent, link, [{ via, path }], run) : [],
-      ),
-    ];
+    const local = conjunctsOf(where).filter((part) => linksOf(part).length === 0);
+    const parent: Parent = { table, local, reachable };
+    const links = linksOf(where).map((link) => trackLink(context, parent, link, [], run));
+    for (const { via, path } of columns) {
+      const [link, ...rest] = via;
+      if (link !== undefined) links.push(trackLink(context, parent, link, [{ via: rest, path }], run));
+    }
+    this.#links = links;
   }
 
   /** Adds a row that is part of the result, unless the batch has written it. */
@@ -71,60 +83,78 @@ export class Tracker {
   /** Returns the rows by id, and forgets them. They need not meet the condition. */
   take(step: Step): ReadonlyMap<unknown, RowChange> {
     const changes = this.#changes;
-    for (const link of this.#links)
-      for (const row of link(step)) changes.set(this.idOf(row), step.changeOf(this.#table, row, this.idOf));
+    for (const findAffected of this.#links)
+      for (const row of findAffected(step)) changes.set(this.idOf(row), step.changeOf(this.#table, row, this.idOf));
     if (changes.size > 0) this.#changes = new Map();
     return changes;
   }
+}
+
+function compileRowId(primaryKey: readonly string[]): (row: Row) => unknown {
+  const [first] = primaryKey as [string];
+  if (primaryKey.length === 1) return (row) => idOf(row[first]);
+  return (row) => idOfAll(primaryKey.map((field) => row[field]));
 }
 
 /** The source that a link starts from. */
 interface Parent {
   readonly table: string;
   /** The parts of its condition that read no other row. */
-  readonly own: readonly Condition[];
+  readonly local: readonly Condition[];
+  /** The conditions that join it to the query, if it is a link itself. */
   readonly reachable: readonly Condition[];
 }
 
+/**
+ * @param columns what the parent reads of the related rows, besides whether they exist
+ * @param firstRun the state in which the query starts
+ */
 function trackLink(
-  scope: Scope,
-  { table, own, reachable }: Parent,
+  context: QueryContext,
+  parent: Parent,
   link: Link,
   columns: readonly Column[],
-  first: Run,
+  firstRun: Run,
 ): LinkTracker {
-  const back = (of: readonly Condition[]): Link => ({
-    table,
-    from: link.key,
-    key: link.from,
-    where: { kind: 'and', of },
-  });
-  const hasParent: Condition = { kind: 'has', link: back([...own, ...reachable]) };
-  const tracker = new Tracker(scope, link, columns, first, [hasParent]);
+  const hasParent: Condition = { kind: 'has', link: reversed(link, parent, [...parent.local, ...parent.reachable]) };
+  const tracker = new Tracker(context, link, columns, firstRun, [hasParent]);
   for (const route of routesOf({ kind: 'and', of: [link.where, hasParent] }))
-    scope.cleanups.push(scope.router.add(link.table, route, tracker.watcher));
+    context.cleanups.push(context.router.add(link.table, route, tracker.watcher));
+
+  const toParents = reversed(link, parent, parent.local);
+  const findParents = compileRead(toParents);
+  checkIndexed(toParents, findParents, firstRun);
+
   const keyOf = compileKey(link.key);
   const readers = columns.map(compileColumn);
-  const readParents = compileRead(back(own));
-  // If a strict store lacks the index for this, it refuses the query now, and not at some later write.
-  if (readerOf(first.view, table).statistics.filterRows < Infinity)
-    readParents(
-      first,
-      link.from.map(() => ''),
-    );
-  /** All that a parent can see of a row. */
-  const visible = (row: Row | undefined, run: Run): unknown =>
-    row !== undefined && tracker.matches(row, run) && [keyOf(row), readers.map((read) => read(row, run))];
-  return (step) => {
-    const rows: unknown[] = [];
-    for (const { before, after } of tracker.take(step).values()) {
-      const old = visible(before, step.before);
-      const now = visible(after, step.after);
-      if (equalPlain(old, now)) continue;
-      if (old !== false) rows.push(before);
-      if (now !== false) rows.push(after);
-    }
-    // Parents that are not in the new state were written by the batch, so they have been routed themselves.
-    return rows.length === 0 ? [] : distinctKeys(rows, keyOf).flatMap((key) => readParents(step.after, key));
+  /** All that a parent can see of a row: its key and its columns. Undefined if the link does not find the row. */
+  const visiblePart = (row: Row | undefined, run: Run): unknown => {
+    if (row === undefined || !tracker.matches(row, run)) return undefined;
+    return [keyOf(row), readers.map((read) => read(row, run))];
   };
+  return (step) => {
+    const changedRows: unknown[] = [];
+    for (const { before, after } of tracker.take(step).values()) {
+      const visibleBefore = visiblePart(before, step.before);
+      const visibleAfter = visiblePart(after, step.after);
+      if (equalPlain(visibleBefore, visibleAfter)) continue;
+      if (visibleBefore !== undefined) changedRows.push(before);
+      if (visibleAfter !== undefined) changedRows.push(after);
+    }
+    if (changedRows.length === 0) return [];
+    // Parents that are not in the new state were written by the batch, so they have been routed themselves.
+    return distinctKeys(changedRows, keyOf).flatMap((key) => findParents(step.after, key));
+  };
+}
+
+/** The link from a related row back to those of its parents that meet some conditions. */
+function reversed({ from, key }: Link, { table }: Parent, conditions: readonly Condition[]): Link {
+  return { table, from: key, key: from, where: { kind: 'and', of: conditions } };
+}
+
+/** Looks up an arbitrary key, so that a strict store without the index refuses the query now, not at a later write. */
+function checkIndexed({ table, key }: Link, find: FindRows, run: Run): void {
+  const isStrict = readerOf(run.view, table).statistics.filterRows < Infinity;
+  const anyKey = key.map(() => '');
+  if (isStrict) find(run, anyKey);
 }

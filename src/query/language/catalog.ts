@@ -34,33 +34,46 @@ export type Catalog = ReadonlyMap<string, TableScope>;
 
 /** @param stated further relations, by table and name */
 export function catalogOf(tables: readonly (readonly [string, TableDefinition])[], stated: unknown): Catalog {
-  const all = tables.map(([name, { shape, primaryKey, references }]) => {
-    const scope: TableScope = { ...scopeOf([shape], namedShapes(shape)), name, primaryKey, relations: new Map() };
-    return { scope, references };
-  });
-  const catalog = new Map(all.map(({ scope }) => [scope.name, scope]));
-  for (const { scope, references } of all) {
-    // A table and all definitions that a store derives from it have the same list as their primary key.
-    const targets = references.map(({ to }) =>
-      to ? all.find((one) => one.scope.primaryKey === (to() as Table | undefined)?.primaryKey)?.scope : scope,
-    );
-    references.forEach(({ name, fields }, i) => {
-      const target = targets[i];
-      if (target === undefined) return;
-      scope.relations.set(name, { target, from: fields, key: target.primaryKey, one: true });
-      const back = [`${scope.name}By${name[0]!.toUpperCase()}${name.slice(1)}`];
-      if (targets.indexOf(target) === targets.lastIndexOf(target)) back.push(scope.name);
-      for (const one of back)
-        if (!target.relations.has(one))
-          target.relations.set(one, { target: scope, from: target.primaryKey, key: fields, one: false });
-    });
-  }
-  for (const [table, relations, path] of entriesOf(stated, 'relations')) {
-    const scope = lookUp(catalog, 'table', table, path);
-    for (const [name, given, at] of entriesOf(relations, path))
-      scope.relations.set(name, statedRelation(catalog, scope, given, at));
+  const catalog = new Map(tables.map(([name, definition]) => [name, tableScopeOf(name, definition)]));
+  for (const [name, { references }] of tables) addReferences(catalog, catalog.get(name)!, references);
+  for (const [table, relations, tablePath] of entriesOf(stated, 'relations')) {
+    const scope = lookUp(catalog, 'table', table, tablePath);
+    for (const [name, given, path] of entriesOf(relations, tablePath))
+      scope.relations.set(name, statedRelation(catalog, scope, given, path));
   }
   return catalog;
+}
+
+function tableScopeOf(name: string, { shape, primaryKey }: TableDefinition): TableScope {
+  return { ...scopeOf([shape], namedShapes(shape)), name, primaryKey, relations: new Map() };
+}
+
+type Reference = TableDefinition['references'][number];
+
+/**
+ * Adds the relations in both directions for the references of a table. The reference `author` of `posts` leads back as
+ * `postsByAuthor`, and also as `posts` unless another reference of `posts` has the same target.
+ */
+function addReferences(catalog: Catalog, source: TableScope, references: readonly Reference[]): void {
+  const targets = references.map((reference) => targetOf(catalog, source, reference));
+  for (const [i, { name, fields }] of references.entries()) {
+    const target = targets[i];
+    if (target === undefined) continue;
+    source.relations.set(name, { target, from: fields, key: target.primaryKey, one: true });
+    const namesBack = [`${source.name}By${name[0]!.toUpperCase()}${name.slice(1)}`];
+    const isOnlyReference = targets.filter((other) => other === target).length === 1;
+    if (isOnlyReference) namesBack.push(source.name);
+    const back: Relation = { target: source, from: target.primaryKey, key: fields, one: false };
+    for (const nameBack of namesBack) if (!target.relations.has(nameBack)) target.relations.set(nameBack, back);
+  }
+}
+
+/** Undefined if the catalog lacks the table that a reference leads to. */
+function targetOf(catalog: Catalog, source: TableScope, { to }: Reference): TableScope | undefined {
+  if (to === undefined) return source;
+  // A table and all definitions that a store derives from it have the same array as their primary key.
+  const primaryKey = (to() as Table | undefined)?.primaryKey;
+  return [...catalog.values()].find((table) => table.primaryKey === primaryKey);
 }
 
 function statedRelation(catalog: Catalog, scope: Scope, given: unknown, path: string): Relation {
@@ -70,13 +83,16 @@ function statedRelation(catalog: Catalog, scope: Scope, given: unknown, path: st
   const pairs = entriesOf(on, `${path}.on`);
   const from = pairs.map(([field]) => field);
   const key = pairs.map(([, field]) => field as string);
-  const isKey = (owner: Scope, field: string, at: string): boolean => {
-    const found = fieldOf(owner, field, at);
-    return found.path.length === 1 && !typesOf(found.scope).some((type) => /^(bytes|object)/.test(type));
-  };
-  if (pairs.length === 0 || !pairs.every(([field, , at], i) => isKey(scope, field, at) && isKey(target, key[i]!, at)))
+  const areKeys = pairs.every(([field, other, at]) => canBeKey(scope, field, at) && canBeKey(target, other, at));
+  if (pairs.length === 0 || !areKeys)
     throw invalidDefinition(`${path}.on`, 'must pair fields that can be part of a key');
   return { target, from, key, one: one === true };
+}
+
+function canBeKey(table: Scope, name: unknown, at: string): boolean {
+  const { path, scope } = fieldOf(table, name, at);
+  const types = typesOf(scope);
+  return path.length === 1 && !types.includes('bytes') && !types.includes('object');
 }
 
 /** @throws `OptionInvalid` with the known names */
@@ -88,33 +104,54 @@ export function lookUp<A>(known: ReadonlyMap<string, A> | undefined, what: strin
 
 export function unknownName(what: string, name: unknown, known: Iterable<string>, path: string): Error {
   const names = [...new Set(known)].join(', ');
-  return invalidQuery(path, `there is no ${what} ${show(name)}${names && `: use ${names}`}`);
+  const advice = names === '' ? '' : `: use ${names}`;
+  return invalidQuery(path, `there is no ${what} ${show(name)}${advice}`);
 }
 
-function itemsOf(shape: Shape): readonly Shape[] {
-  return 'item' in shape ? [shape.item] : 'items' in shape ? shape.items : [];
-}
-
+/** The scope of a value that has one of some shapes. Unions are flattened, and references are resolved. */
 export function scopeOf(shapes: readonly Shape[], named: Scope['named']): Scope {
-  const flat = (shape: Shape): readonly Shape[] =>
-    shape.kind === 'union' ? shape.branches.flatMap(flat) : [shape.kind === 'ref' ? named.get(shape.name)! : shape];
-  return { shapes: [...new Set(shapes.flatMap(flat))], named };
+  const resolve = (shape: Shape): readonly Shape[] => {
+    if (shape.kind === 'union') return shape.branches.flatMap(resolve);
+    return [shape.kind === 'ref' ? named.get(shape.name)! : shape];
+  };
+  return { shapes: [...new Set(shapes.flatMap(resolve))], named };
 }
 
 /** The elements of the arrays in a scope. */
 export function elementsOf({ shapes, named }: Scope): Scope {
-  return scopeOf(
-    shapes.flatMap((one) => (one.kind === 'plain' ? one : one.kind === 'map' ? [] : itemsOf(one))),
-    named,
-  );
+  return scopeOf(shapes.flatMap(elementShapesOf), named);
+}
+
+function elementShapesOf(shape: Shape): readonly Shape[] {
+  switch (shape.kind) {
+    case 'list':
+      return [shape.item];
+    case 'tuple':
+      return shape.items;
+    case 'plain':
+      return [shape];
+    default:
+      return [];
+  }
 }
 
 /** The types of the values in a scope, as `typeOf` names them, and `plain` if they can be anything. */
 export function typesOf({ shapes }: Scope): readonly string[] {
   return shapes.flatMap((shape) => {
-    if (shape.kind === 'enum')
-      return shape.values.map((value) => (typeof value === 'object' ? 'bigint' : typeof value));
-    return shape.kind === 'int' ? 'number' : /^(record|map|list|tuple)/.test(shape.kind) ? 'object' : shape.kind;
+    switch (shape.kind) {
+      case 'enum':
+        // A shape holds the literal of a bigint as an object.
+        return shape.values.map((value) => (typeof value === 'object' ? 'bigint' : typeof value));
+      case 'int':
+        return 'number';
+      case 'record':
+      case 'map':
+      case 'list':
+      case 'tuple':
+        return 'object';
+      default:
+        return shape.kind;
+    }
   });
 }
 
@@ -127,30 +164,46 @@ export interface Field {
 const STEPS_MAX = 32;
 
 /** Resolves a name such as `address.city`. A field that has a dot in its own name is found first. */
-export function findField(scope: Scope, name: string, steps = STEPS_MAX): Field | undefined {
-  const inner = (step: string): Scope => {
-    const shapes = scope.shapes.flatMap((shape) => {
-      if (shape.kind === 'record')
-        return shape.fields.filter((field) => field.name === step).map((field) => field.shape);
-      if (shape.kind === 'plain') return step.includes('.') ? [] : shape;
-      // The rest of the name is one key of a map, unless its values have fields.
-      return shape.kind === 'map' && !(step.includes('.') && hasFields(scopeOf([shape.item], scope.named), true))
-        ? shape.item
-        : [];
-    });
-    return scopeOf(shapes, scope.named);
-  };
-  const whole = inner(name);
-  if (whole.shapes.length > 0) return { path: [name], scope: whole };
+export function findField(scope: Scope, name: string, stepsLeft = STEPS_MAX): Field | undefined {
+  const whole = propertyOf(scope, name);
+  if (whole !== undefined) return { path: [name], scope: whole };
   const dot = name.indexOf('.');
-  const first = dot < 0 ? whole : inner(name.slice(0, dot));
-  const rest = first.shapes.length > 0 && steps > 1 ? findField(first, name.slice(dot + 1), steps - 1) : undefined;
-  return rest && { path: [name.slice(0, dot), ...rest.path], scope: rest.scope };
+  if (dot < 0 || stepsLeft <= 1) return undefined;
+  const first = name.slice(0, dot);
+  const outer = propertyOf(scope, first);
+  if (outer === undefined) return undefined;
+  const inner = findField(outer, name.slice(dot + 1), stepsLeft - 1);
+  if (inner === undefined) return undefined;
+  return { path: [first, ...inner.path], scope: inner.scope };
 }
 
-/** True if the values are objects with fields. */
-export function hasFields({ shapes }: Scope, orPlain = false): boolean {
-  return shapes.some(({ kind }) => kind === 'record' || kind === 'map' || (orPlain && kind === 'plain'));
+/** The scope of one property of a value. Undefined if none of its shapes has the property. */
+function propertyOf({ shapes, named }: Scope, name: string): Scope | undefined {
+  const hasDot = name.includes('.');
+  const shapesOfProperty = (shape: Shape): readonly Shape[] => {
+    switch (shape.kind) {
+      case 'record':
+        return shape.fields.filter((field) => field.name === name).map((field) => field.shape);
+      case 'plain':
+        return hasDot ? [] : [shape];
+      case 'map':
+        // A dot is part of the key, unless it can lead on into the values of the map.
+        return hasDot && mayHaveFields(scopeOf([shape.item], named)) ? [] : [shape.item];
+      default:
+        return [];
+    }
+  };
+  const property = scopeOf(shapes.flatMap(shapesOfProperty), named);
+  return property.shapes.length > 0 ? property : undefined;
+}
+
+/** True if the shapes say that some values are objects with fields. */
+export function hasFields({ shapes }: Scope): boolean {
+  return shapes.some(({ kind }) => kind === 'record' || kind === 'map');
+}
+
+function mayHaveFields(scope: Scope): boolean {
+  return hasFields(scope) || scope.shapes.some(({ kind }) => kind === 'plain');
 }
 
 /** @throws `OptionInvalid` with the names of the fields */

@@ -1,6 +1,7 @@
 import { show } from '../../platform/errors.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
-import { ALWAYS, type Comparison, type Condition, type Link, type Value } from '../checked-query.js';
+import { ALWAYS, type Condition, type Link, type Value } from '../checked-query.js';
+import { isInequality } from '../engine/comparisons.js';
 import { typeOf } from '../engine/values.js';
 import {
   elementsOf,
@@ -19,90 +20,162 @@ import { entriesOf, mapList, tagOf, valueFromData } from './to-data.js';
 /** Is called for each parameter that has no value yet. */
 export type OnParam = (name: unknown, path: string) => void;
 
-const OPERATORS = 'eq ne in notIn lt lte gt gte startsWith endsWith contains ignoreCase missing not some every none';
+/** What a condition takes from its surroundings. */
+interface Inherited {
+  readonly onParam: OnParam;
+  /** The `ignoreCase` of the operators around the condition. */
+  readonly ignoreCase: boolean;
+}
+
+const ROW_OPERATORS = ['$and', '$or', '$not', '$has', '$hasNo'];
+
+const FIELD_OPERATORS = [
+  'eq',
+  'ne',
+  'in',
+  'notIn',
+  'lt',
+  'lte',
+  'gt',
+  'gte',
+  'startsWith',
+  'endsWith',
+  'contains',
+  'ignoreCase',
+  'missing',
+  'not',
+  'some',
+  'every',
+  'none',
+];
+
+/** Stands in for a parameter while a template is checked. That form is never run: it is checked again with values. */
+const PLACEHOLDER = '';
 
 const not = (of: Condition): Condition => ({ kind: 'not', of });
 const all = (of: readonly Condition[]): Condition => (of.length === 1 ? of[0]! : { kind: 'and', of });
 
-/**
- * Checks a condition on rows. Its operators begin with `$`; a field that does so is written with one more.
- *
- * @param isCaseless the `ignoreCase` of the operators around the condition
- */
-export function checkWhere(scope: Scope, data: unknown, at: string, onParam: OnParam, isCaseless = false): Condition {
-  const check = (item: unknown, path: string): Condition => checkWhere(scope, item, path, onParam, isCaseless);
-  const conditions = entriesOf(data, at).map(([name, item, path]): Condition => {
-    if (name === '$and' || name === '$or')
-      return { kind: name === '$or' ? 'or' : 'and', of: mapList(item, path, check) };
-    if (name === '$not') return not(check(item, path));
-    if (name === '$has' || name === '$hasNo') {
-      const tests = entriesOf(item, path).map(([related, where, inner]): Condition => {
-        const relation = lookUp(scope.relations, 'relation', related, inner);
-        const link = linkOf(relation, where === true ? ALWAYS : checkWhere(relation.target, where, inner, onParam));
-        return name === '$has' ? { kind: 'has', link } : not({ kind: 'has', link });
-      });
-      return all(tests);
-    }
-    if (/^\$(?!\$)/.test(name)) throw unknownName('operator', name, ['$and', '$or', '$not', '$has', '$hasNo'], path);
-    return checkField(fieldOf(scope, name.replace(/^\$/, ''), path), item, path, onParam, isCaseless);
-  });
-  return all(conditions);
+/** Checks a condition on rows. Its operators begin with `$`; a field that does so is written with one more. */
+export function checkWhere(scope: Scope, data: unknown, at: string, onParam: OnParam): Condition {
+  return checkRow(scope, data, at, { onParam, ignoreCase: false });
 }
 
 export function linkOf({ target, from, key }: Relation, where: Condition): Link {
   return { table: target.name, from, key, where };
 }
 
-/** True if the data are a parameter that has no value yet. */
-export function isParam(data: unknown, path: string, onParam: OnParam): boolean {
+/** True if the data are a parameter that has no value yet, which is then reported to `onParam`. */
+export function isParam(data: unknown, at: string, onParam: OnParam): boolean {
   if (tagOf(data) !== '$param') return false;
-  onParam((data as { readonly $param: unknown }).$param, path);
+  onParam((data as { readonly $param: unknown }).$param, at);
   return true;
 }
 
-/** Checks the condition on one field: a value, or an object of operators. */
-function checkField(field: Field, data: unknown, at: string, onParam: OnParam, isCaseless: boolean): Condition {
-  const { path, scope } = field;
-  const types = typesOf(scope);
-  const valueOf = (item: unknown, where: string, only?: string): Value => {
-    if (isParam(item, where, onParam)) return '';
-    const value = valueFromData(item, where);
-    const allowed = only === undefined ? types : [only];
-    if (allowed.includes(typeOf(value)) || allowed.includes('plain')) return value;
-    throw invalidQuery(where, `must be of the type ${[...new Set(allowed)].join(' or ')}, got ${show(value)}`);
-  };
-  if (!isPlainObject(data) || tagOf(data) !== undefined)
-    return { kind: 'in', path, values: [valueOf(data, at)], ignoreCase: isCaseless };
-  const flagOf = (item: unknown, where: string): boolean => valueOf(item, where, 'boolean') === true;
-  const ignoreCase = flagOf(data['ignoreCase'] ?? isCaseless, `${at}.ignoreCase`);
-  const conditions = entriesOf(data, at).flatMap(([name, item, where]): Condition | [] => {
-    const negated = (condition: Condition, isNot: boolean): Condition => (isNot ? not(condition) : condition);
-    if (!OPERATORS.split(' ').includes(name)) throw unknownName('operator', name, OPERATORS.split(' '), where);
-    if (name === 'ignoreCase') return [];
-    if (name === 'not') return not(checkField(field, item, where, onParam, ignoreCase));
-    if (name === 'missing') return negated({ kind: 'in', path, values: [undefined] }, !flagOf(item, where));
-    if (name === 'some' || name === 'every' || name === 'none') {
-      const inner = negated(checkElement(elementsOf(scope), item, where, onParam, ignoreCase), name === 'every');
-      return negated({ kind: 'some', path, where: inner }, name !== 'some');
+function checkRow(scope: Scope, data: unknown, at: string, inherited: Inherited): Condition {
+  const check = (inner: unknown, innerAt: string): Condition => checkRow(scope, inner, innerAt, inherited);
+  const conditions = entriesOf(data, at).map(([name, operand, operandAt]): Condition => {
+    switch (name) {
+      case '$and':
+        return { kind: 'and', of: mapList(operand, operandAt, check) };
+      case '$or':
+        return { kind: 'or', of: mapList(operand, operandAt, check) };
+      case '$not':
+        return not(check(operand, operandAt));
+      case '$has':
+        return all(checkRelated(scope, operand, operandAt, inherited.onParam));
+      case '$hasNo':
+        return all(checkRelated(scope, operand, operandAt, inherited.onParam).map(not));
+      default:
+        return checkField(fieldOf(scope, unescaped(name, operandAt), operandAt), operand, operandAt, inherited);
     }
-    if (name === 'eq' || name === 'ne')
-      return negated({ kind: 'in', path, values: [valueOf(item, where)], ignoreCase }, name === 'ne');
-    if (name === 'in' || name === 'notIn') {
-      const values = isParam(item, where, onParam) ? [] : mapList(item, where, valueOf);
-      return negated({ kind: 'in', path, values, ignoreCase }, name === 'notIn');
-    }
-    const isText = !/^[gl]te?$/.test(name);
-    if (isText && !types.includes('string') && !types.includes('plain'))
-      throw invalidQuery(where, 'needs a field with strings');
-    const value = valueOf(item, where, isText ? 'string' : undefined);
-    return { kind: name as Comparison['kind'], path, value, ignoreCase };
   });
   return all(conditions);
 }
 
-function checkElement(scope: Scope, data: unknown, at: string, onParam: OnParam, isCaseless: boolean): Condition {
+/** The field that a name means, if it is none of the operators: `$$price` is the field `$price`. */
+function unescaped(name: string, at: string): string {
+  if (name.startsWith('$$')) return name.slice(1);
+  if (name.startsWith('$')) throw unknownName('operator', name, ROW_OPERATORS, at);
+  return name;
+}
+
+/** A `has` for each relation that the operand of `$has` or `$hasNo` names. */
+function checkRelated(scope: Scope, data: unknown, at: string, onParam: OnParam): Condition[] {
+  return entriesOf(data, at).map(([name, given, relationAt]) => {
+    const relation = lookUp(scope.relations, 'relation', name, relationAt);
+    const where = given === true ? ALWAYS : checkWhere(relation.target, given, relationAt, onParam);
+    return { kind: 'has', link: linkOf(relation, where) };
+  });
+}
+
+/** Checks the condition on one field: a value, or an object of operators. */
+function checkField(field: Field, data: unknown, at: string, { onParam, ignoreCase }: Inherited): Condition {
+  const isValue = !isPlainObject(data) || tagOf(data) !== undefined;
+  if (isValue) return checkOperator(field, 'eq', data, at, { onParam, ignoreCase });
+  const own = { onParam, ignoreCase: checkFlag(data['ignoreCase'] ?? ignoreCase, `${at}.ignoreCase`, onParam) };
+  const operators = entriesOf(data, at).filter(([name]) => name !== 'ignoreCase');
+  return all(operators.map(([name, operand, operandAt]) => checkOperator(field, name, operand, operandAt, own)));
+}
+
+function checkOperator(field: Field, name: string, operand: unknown, at: string, inherited: Inherited): Condition {
+  const { path, scope } = field;
+  const { onParam, ignoreCase } = inherited;
+  const types = typesOf(scope);
+  const valueOf = (data: unknown, valueAt: string): Value => checkValue(types, data, valueAt, onParam);
+  const list = (): Value[] => (isParam(operand, at, onParam) ? [] : mapList(operand, at, valueOf));
+  const element = (): Condition => checkElement(elementsOf(scope), operand, at, inherited);
+  const isIn = (values: readonly Value[]): Condition => ({ kind: 'in', path, values, ignoreCase });
+  const some = (where: Condition): Condition => ({ kind: 'some', path, where });
+
+  if (isInequality(name)) return { kind: name, path, value: valueOf(operand, at), ignoreCase };
+  switch (name) {
+    case 'eq':
+      return isIn([valueOf(operand, at)]);
+    case 'ne':
+      return not(isIn([valueOf(operand, at)]));
+    case 'in':
+      return isIn(list());
+    case 'notIn':
+      return not(isIn(list()));
+    case 'startsWith':
+    case 'endsWith':
+    case 'contains':
+      if (!allows(types, 'string')) throw invalidQuery(at, 'needs a field with strings');
+      return { kind: name, path, value: checkValue(['string'], operand, at, onParam), ignoreCase };
+    case 'missing': {
+      const isMissing: Condition = { kind: 'in', path, values: [undefined] };
+      return checkFlag(operand, at, onParam) ? isMissing : not(isMissing);
+    }
+    case 'not':
+      return not(checkField(field, operand, at, inherited));
+    case 'some':
+      return some(element());
+    case 'none':
+      return not(some(element()));
+    case 'every':
+      return not(some(not(element())));
+    default:
+      throw unknownName('operator', name, FIELD_OPERATORS, at);
+  }
+}
+
+function checkElement(scope: Scope, data: unknown, at: string, inherited: Inherited): Condition {
   if (scope.shapes.length === 0) throw invalidQuery(at, 'needs a field with arrays');
-  return hasFields(scope)
-    ? checkWhere(scope, data, at, onParam, isCaseless)
-    : checkField({ path: [], scope }, data, at, onParam, isCaseless);
+  if (hasFields(scope)) return checkRow(scope, data, at, inherited);
+  return checkField({ path: [], scope }, data, at, inherited);
+}
+
+function checkValue(types: readonly string[], data: unknown, at: string, onParam: OnParam): Value {
+  if (isParam(data, at, onParam)) return PLACEHOLDER;
+  const value = valueFromData(data, at);
+  if (allows(types, typeOf(value))) return value;
+  throw invalidQuery(at, `must be of the type ${[...new Set(types)].join(' or ')}, got ${show(value)}`);
+}
+
+function checkFlag(data: unknown, at: string, onParam: OnParam): boolean {
+  return checkValue(['boolean'], data, at, onParam) === true;
+}
+
+function allows(types: readonly string[], type: string): boolean {
+  return types.includes(type) || types.includes('plain');
 }

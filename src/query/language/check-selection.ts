@@ -14,18 +14,25 @@ import { fieldOf, findField, lookUp, typesOf, unknownName, type Scope, type Tabl
 import { checkWhere, isParam, linkOf, type OnParam } from './check-condition.js';
 import { readCursor } from './cursor.js';
 import { invalidQuery } from './errors.js';
-import { entriesOf, mapList } from './to-data.js';
+import { entriesOf, mapList, type Property } from './to-data.js';
 
 type Options = Record<string, unknown>;
 
-const PAGED = ['orderBy', 'after', 'limit'];
-const MEASURES = ['count', 'countDistinct', 'sum', 'average', 'min', 'max'];
+/** The options that each form of a selection can have, in the order in which an error lists them. */
+const OPTIONS = {
+  rows: ['where', 'select', 'with', 'groupBy', 'measures', 'orderBy', 'after', 'limit'],
+  oneRow: ['where', 'select', 'with'],
+  groups: ['where', 'groupBy', 'measures', 'having', 'orderBy', 'after', 'limit'],
+  totals: ['where', 'groupBy', 'measures'],
+};
+
+const MEASURES: readonly string[] = ['count', 'countDistinct', 'sum', 'average', 'min', 'max'] satisfies MeasureKind[];
 
 /** The most relations that a column may follow. */
 const LINKS_MAX = 8;
 
 /**
- * Checks the options of a query or of related rows. It turns their `orderBy` and `groupBy` into the data form.
+ * Checks the options of a query or of related rows. It rewrites `orderBy` and `groupBy` in `data` to their data form.
  *
  * @param isOne true for a relation that leads to one row
  */
@@ -36,57 +43,83 @@ export function checkSelection(
   onParam: OnParam,
   isOne = false,
 ): Selection {
-  const given = entriesOf(data, at).filter(([, item]) => item !== undefined);
+  const form = checkForm(data, at, isOne);
   const options = data as Options;
-  const { where = {}, select, groupBy, measures, after, limit = Infinity } = options;
-  const isGrouped = !isOne && (groupBy !== undefined || measures !== undefined);
-  const one = isOne || (isGrouped && groupBy === undefined);
-  const allowed = [
-    'where',
-    ...(isGrouped ? [] : ['select', 'with']),
-    ...(isOne ? [] : ['groupBy', 'measures']),
-    ...(one ? [] : isGrouped ? ['having', ...PAGED] : PAGED),
-  ];
-  for (const [name, , path] of given) if (!allowed.includes(name)) throw unknownName('option', name, allowed, path);
-  const grouped = isGrouped ? checkGrouping(table, options, at, onParam) : undefined;
+  const { where = {} } = options;
+  const one = form === 'oneRow' || form === 'totals';
+  const grouped = form === 'groups' || form === 'totals' ? checkGrouping(table, options, at, onParam) : undefined;
   const unique = grouped?.group.keys.map(({ name }) => name) ?? table.primaryKey;
   const order = checkOrder(grouped?.scope ?? table, unique, options, `${at}.orderBy`);
-  const hasLimit = options['limit'] !== undefined && !isParam(limit, `${at}.limit`, onParam);
-  if (hasLimit && !(Number.isSafeInteger(limit) && (limit as number) >= 0))
-    throw invalidQuery(`${at}.limit`, `must be a whole number from 0, got ${show(limit)}`);
+  const limit = one ? 1 : checkLimit(options['limit'], `${at}.limit`, onParam);
   return {
     table: table.name,
     where: checkWhere(table, where, `${at}.where`, onParam),
     key: [],
     group: grouped?.group,
     order,
-    after: after === undefined || isParam(after, `${at}.after`, onParam) ? undefined : readCursor(order, after),
-    limit: one ? 1 : hasLimit ? (limit as number) : Infinity,
-    select:
-      select === undefined
-        ? undefined
-        : mapList(select, `${at}.select`, (name, path) => checkSelected(table, name, path)),
-    with: entriesOf(options['with'] ?? {}, `${at}.with`).map(([name, inner, path]): Included => {
-      const { target, from, key, one: isSingle } = lookUp(table.relations, 'relation', name, path);
-      return { ...checkSelection(target, inner === true ? {} : inner, path, onParam, isSingle), name, from, key };
-    }),
+    after: checkAfter(order, options['after'], `${at}.after`, onParam),
+    limit,
+    select: checkSelect(table, options['select'], `${at}.select`),
+    with: checkWith(table, options['with'] ?? {}, `${at}.with`, onParam),
     one,
   };
 }
 
-function checkSelected(table: Scope, name: unknown, path: string): string {
-  if (fieldOf(table, name, path).path.length > 1) throw invalidQuery(path, `must be a whole field, got ${show(name)}`);
-  return name as string;
+/** Returns the form of a selection, and refuses options that this form does not have. */
+function checkForm(data: unknown, at: string, isOne: boolean): keyof typeof OPTIONS {
+  const given = entriesOf(data, at).filter(([, value]) => value !== undefined);
+  const form = isOne ? 'oneRow' : formOf(data as Options);
+  const allowed = OPTIONS[form];
+  for (const [name, , path] of given) if (!allowed.includes(name)) throw unknownName('option', name, allowed, path);
+  return form;
+}
+
+function formOf({ groupBy, measures }: Options): keyof typeof OPTIONS {
+  if (groupBy !== undefined) return 'groups';
+  return measures === undefined ? 'rows' : 'totals';
+}
+
+function checkLimit(limit: unknown, at: string, onParam: OnParam): number {
+  if (limit === undefined || isParam(limit, at, onParam)) return Infinity;
+  if (typeof limit === 'number' && Number.isSafeInteger(limit) && limit >= 0) return limit;
+  throw invalidQuery(at, `must be a whole number from 0, got ${show(limit)}`);
+}
+
+function checkAfter(order: readonly OrderTerm[], cursor: unknown, at: string, onParam: OnParam): Selection['after'] {
+  if (cursor === undefined || isParam(cursor, at, onParam)) return undefined;
+  return readCursor(order, cursor);
+}
+
+function checkWith(table: TableScope, data: unknown, at: string, onParam: OnParam): Included[] {
+  return entriesOf(data, at).map(([name, options, path]) => {
+    const { target, from, key, one } = lookUp(table.relations, 'relation', name, path);
+    const selection = checkSelection(target, options === true ? {} : options, path, onParam, one);
+    return { ...selection, name, from, key };
+  });
+}
+
+function checkSelect(table: Scope, select: unknown, at: string): Selection['select'] {
+  if (select === undefined) return undefined;
+  return mapList(select, at, (name, path) => {
+    const isNested = fieldOf(table, name, path).path.length > 1;
+    if (isNested) throw invalidQuery(path, `must be a whole field, got ${show(name)}`);
+    return name as string;
+  });
+}
+
+/** The fields that are ordered by. In the data form, they become a list with one in each item, to keep their order. */
+function orderKeysOf(options: Options, at: string): readonly Property[] {
+  const { orderBy = [] } = options;
+  const keys = Array.isArray(orderBy) ? mapList(orderBy, at, entriesOf).flat() : entriesOf(orderBy, at);
+  if (keys.length > 0) options['orderBy'] = keys.map(([name, direction]) => ({ [name]: direction }));
+  return keys;
 }
 
 /** The fields in `unique` follow in the direction of the last term, so that one scan of an index gives the order. */
 function checkOrder(scope: Scope, unique: readonly string[], options: Options, at: string): readonly OrderTerm[] {
-  const { orderBy = [] } = options;
-  const given = Array.isArray(orderBy) ? mapList(orderBy, at, entriesOf).flat() : entriesOf(orderBy, at);
-  if (given.length > 0) options['orderBy'] = given.map(([name, direction]) => ({ [name]: direction }));
   const terms = new Map<string, OrderTerm>();
   let descending = false;
-  for (const [name, direction, path] of given) {
+  for (const [name, direction, path] of orderKeysOf(options, at)) {
     if (direction !== 'asc' && direction !== 'desc')
       throw invalidQuery(path, `must be 'asc' or 'desc', got ${show(direction)}`);
     if (terms.has(name)) throw invalidQuery(path, 'is named twice');
@@ -105,17 +138,17 @@ function assertSingle(scope: Scope, path: string): void {
 
 function assertNumeric(scope: Scope, path: string): void {
   const types = typesOf(scope).filter((type) => type !== 'null');
-  if (!['number', 'bigint'].some((numeric) => types.every((type) => type === numeric)))
-    throw invalidQuery(path, 'needs a field with numbers, or one with bigints');
+  const isNumeric = types.every((type) => type === 'number') || types.every((type) => type === 'bigint');
+  if (!isNumeric) throw invalidQuery(path, 'needs a field with numbers, or one with bigints');
 }
 
 /** The fields that are grouped by. Several named ones become a list in the data form, to keep their order. */
-function groupKeysOf(options: Options, at: string): ReturnType<typeof entriesOf> {
+function groupKeysOf(options: Options, at: string): readonly Property[] {
   const { groupBy = [] } = options;
-  if (Array.isArray(groupBy))
-    return mapList(groupBy, at, (item, path) =>
-      isPlainObject(item) ? entriesOf(item, path) : [[item as string, item, path] as const],
-    ).flat();
+  // An item that is only the name of a field gives its key the same name.
+  const keysInItem = (item: unknown, path: string): readonly Property[] =>
+    isPlainObject(item) ? entriesOf(item, path) : [[item as string, item, path]];
+  if (Array.isArray(groupBy)) return mapList(groupBy, at, keysInItem).flat();
   const named = entriesOf(groupBy, at);
   if (named.length > 1) options['groupBy'] = named.map(([name, source]) => ({ [name]: source }));
   return named;
@@ -139,33 +172,53 @@ function checkGrouping(
     declare(name, scope.shapes, path);
     return { name, column };
   });
-  const measures = entriesOf(given, `${at}.measures`).map(([name, measure, path]): Grouping['measures'][number] => {
-    const [first, ...more] = measure === 'count' ? [] : entriesOf(measure, path);
-    const kind = (measure === 'count' ? measure : first?.[0]) as MeasureKind;
-    if (!MEASURES.includes(kind) || more.length > 0) throw unknownName('measure', measure, MEASURES, path);
-    const found = first && checkColumn(table, first[1], first[2]);
-    if (kind === 'sum' || kind === 'average') assertNumeric(found!.scope, path);
-    declare(name, /^(min|max|sum)/.test(kind) ? found!.scope.shapes : [{ kind: 'number' }], path);
-    return { name, kind, ...(found && { column: found.column }) };
+  const measures = entriesOf(given, `${at}.measures`).map(([name, data, path]) => {
+    const { shapes, ...measure } = checkMeasure(table, data, path);
+    declare(name, shapes, path);
+    return { name, ...measure };
   });
   const scope: Scope = { shapes: [{ kind: 'record', name: '', fields }], named: table.named };
   return { group: { keys, measures, having: checkWhere(scope, having, `${at}.having`, onParam) }, scope };
 }
 
-/** Resolves a field of the row, or one such as `assignee.team` of a related row. */
+interface CheckedMeasure {
+  readonly kind: MeasureKind;
+  readonly column?: Column;
+  /** The shapes that the result can have, besides null. */
+  readonly shapes: readonly Shape[];
+}
+
+/** Checks `'count'`, or an object with one property such as `{ sum: 'points' }`. */
+function checkMeasure(table: TableScope, data: unknown, at: string): CheckedMeasure {
+  const number: Shape = { kind: 'number' };
+  if (data === 'count') return { kind: 'count', shapes: [number] };
+  const [only, another] = entriesOf(data, at);
+  if (only === undefined || another !== undefined || !MEASURES.includes(only[0]))
+    throw unknownName('measure', data, MEASURES, at);
+  const [name, field, fieldAt] = only;
+  const kind = name as MeasureKind;
+  const { column, scope } = checkColumn(table, field, fieldAt);
+  if (kind === 'sum' || kind === 'average') assertNumeric(scope, at);
+  const hasTypeOfField = kind === 'min' || kind === 'max' || kind === 'sum';
+  return { kind, column, shapes: hasTypeOfField ? scope.shapes : [number] };
+}
+
+/** Resolves a field of the row, or else one such as `assignee.team` of a related row. */
 function checkColumn(
   table: TableScope,
   name: unknown,
-  path: string,
+  at: string,
   via: Column['via'] = [],
 ): { readonly column: Column; readonly scope: Scope } {
-  const [first, ...rest] = typeof name === 'string' && !findField(table, name) ? name.split('.') : [];
-  const relation = table.relations.get(first!);
-  if (relation?.one && rest.length > 0 && via.length < LINKS_MAX) {
-    const order = checkOrder(relation.target, relation.target.primaryKey, {}, path);
-    return checkColumn(relation.target, rest.join('.'), path, [...via, { ...linkOf(relation, ALWAYS), order }]);
+  if (typeof name === 'string' && findField(table, name) === undefined && via.length < LINKS_MAX) {
+    const [first, ...rest] = name.split('.');
+    const relation = table.relations.get(first!);
+    if (relation?.one && rest.length > 0) {
+      const order = relation.target.primaryKey.map((field) => ({ path: [field], descending: false }));
+      return checkColumn(relation.target, rest.join('.'), at, [...via, { ...linkOf(relation, ALWAYS), order }]);
+    }
   }
-  const { path: steps, scope } = fieldOf(table, name, path);
-  assertSingle(scope, path);
-  return { column: { via, path: steps }, scope };
+  const { path, scope } = fieldOf(table, name, at);
+  assertSingle(scope, at);
+  return { column: { via, path }, scope };
 }

@@ -4,9 +4,9 @@ import { plainFromJson, plainToJson } from '../../codecs/values/plain-json.js';
 import type { OrderTerm, Value } from '../checked-query.js';
 import { compilePath } from '../engine/values.js';
 
-// A cursor is base64url of JSON: the order, then a list for each term, with its value unless that is missing.
+// A cursor is a JSON list in base64url: the order as text, then for each term `[value]`, or `[]` for a missing value.
 
-function describe(order: readonly OrderTerm[]): string {
+function orderText(order: readonly OrderTerm[]): string {
   return order.map(({ path, descending }) => (descending ? '-' : '+') + path.join('.')).join('');
 }
 
@@ -23,17 +23,17 @@ export function renameCursor(cursor: string, from: readonly OrderTerm[], to: rea
 
 function cursorAt(order: readonly OrderTerm[], values: readonly unknown[]): string {
   const lists = values.map((value) => (value === undefined ? [] : [value]));
-  return toBase64Url(new TextEncoder().encode(plainToJson([describe(order), ...lists])));
+  return toBase64Url(new TextEncoder().encode(plainToJson([orderText(order), ...lists])));
 }
 
 /** The values of the order at a cursor. @throws `TokenInvalid` */
 export function readCursor(order: readonly OrderTerm[], cursor: unknown): readonly Value[] {
   try {
     const json: unknown = JSON.parse(new TextDecoder().decode(fromBase64Url(cursor as string)));
-    const [ordered, ...values] = plainFromJson(json) as [unknown, ...Value[][]];
-    if (ordered === describe(order) && values.length === order.length) return values.map(([value]) => value);
+    const [text, ...lists] = plainFromJson(json) as [unknown, ...Value[][]];
+    if (text === orderText(order) && lists.length === order.length) return lists.map(([value]) => value);
   } catch {
-    // Reported below.
+    // A cursor that cannot be decoded gets the same error as one for another order.
   }
   throw new MemoirError(
     'TokenInvalid',

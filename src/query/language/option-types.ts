@@ -26,10 +26,15 @@ export interface Param<Name extends string = string, T = never> {
   readonly [valueType]?: readonly [T];
 }
 
+/** A value, or a parameter in its place. */
 type Given<T> = T | Param<string, T>;
+/** The values of a field that a condition can name: not its lists and objects. */
 type Single<T> = unknown extends T ? Scalar : Input<Extract<T, Scalar>>;
+/** The operand of `lt` and the like: any string or number, even if the field has only some literals, but not null. */
 type Ordered<V> = V extends string ? string : V extends number ? number : Exclude<V, null>;
+/** The operand of `contains` and the like; `never` for a field without strings. */
 type Text<V> = [Extract<V, string>] extends [never] ? never : Given<string>;
+/** The operand of `some`, `every` and `none`; `never` for a field without arrays. */
 type Element<T> = unknown extends T
   ? FieldCondition<unknown>
   : ElementCondition<T extends readonly (infer E)[] ? E : never>;
@@ -67,6 +72,7 @@ export interface Operators<T> {
 
 type FieldCondition<T> = Given<Single<T>> | Operators<T>;
 
+/** A condition for each field. One whose name begins with `$` gets a second `$`, to tell it from the operators. */
 type FieldConditions<R> = {
   readonly [
     E in Entries<R> as E extends Entry<infer P extends string> ? (P extends `$${string}` ? `$${P}` : P) : never
@@ -157,6 +163,7 @@ export type Options<D extends Database, N, O> = [O] extends [{ readonly groupBy:
 /** Lists the properties of an intersection, so that editors show them. */
 export type Flat<T> = { readonly [K in keyof T]: T[K] } & {};
 
+/** In a group, a missing value becomes null. */
 type OrNull<T> = Exclude<T, undefined> | (undefined extends T ? null : never);
 
 type GroupRow<C, O, Empty = never> = Flat<
@@ -199,6 +206,7 @@ type ResultRow<D extends Database, N, O> = O extends { readonly with: infer W }
     ? Joined<Selected<RowIn<D, N>, O>, unknown>
     : RowIn<D, N>;
 
+/** A row with its related rows, which replace fields of the same name. */
 type Joined<R, W> = R extends unknown ? Flat<Omit<R, keyof W> & W> : never;
 
 type RelatedResult<D extends Database, R, O> =
@@ -228,7 +236,7 @@ export type Findings<O, T> = O extends Scalar | undefined
         ? never
         : FindingsIn<O, Exclude<Objects<T>, Param<string, unknown>>>;
 
-/** A value that was declared as `Where` or `Operators` has been checked, and its type has no end. */
+/** A value declared as `Where` or `Operators` is checked already, and walking its recursive type would never end. */
 type IsDeclared<K> = keyof Logic<never, never> extends K ? true : keyof Operators<never> extends K ? true : false;
 
 type FindingsIn<O, T> = {

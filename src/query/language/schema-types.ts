@@ -86,6 +86,7 @@ export type RelationsOf<D extends Database, N> = Hiding<
   Hiding<Forward<D, N>, Backward<D, N>>
 >;
 
+/** The relations in `A`, and those in `B` whose names `A` does not have. */
 type Hiding<A, B> = A | Exclude<B, { readonly name: A extends Related<infer Name> ? Name : never }>;
 
 type Stated<X> = X extends object
@@ -94,6 +95,7 @@ type Stated<X> = X extends object
     }[keyof X]
   : never;
 
+/** The relations that follow the references of a table. */
 type Forward<D extends Database, N, F = ReferencesOf<D['tables'][N & string]>> = {
   [K in keyof F]-?: F[K] extends { readonly to: infer To; readonly fields: readonly (infer Field)[] }
     ? Related<
@@ -109,12 +111,14 @@ type NameOf<D extends Database, R> = {
   [M in keyof D['tables']]: [R, RowIn<D, M>, keyof R] extends [RowIn<D, M>, R, keyof RowIn<D, M>] ? M : never;
 }[keyof D['tables']];
 
+/** The relations that lead back along the references to a table. */
 type Backward<D extends Database, N> = {
   [M in keyof D['tables'] & string]: BackFrom<M, NamesTo<Forward<D, M>, N>>;
 }[keyof D['tables'] & string];
 
 type NamesTo<R, N> = R extends Related<infer K, infer Target> ? (N extends Target ? K : never) : never;
 
+/** The ways back to the table `M` along its references `K`. If there is only one, it is also named as the table. */
 type BackFrom<M extends string, K, All = K> = K extends string
   ? Related<`${M}By${Capitalize<K>}`, M, 'many'> | ([All] extends [K] ? Related<M, M, 'many'> : never)
   : never;

@@ -17,10 +17,12 @@ export interface QueryLimits {
   readonly charactersMax?: number;
 }
 
+const TAGS = ['$date', '$bigint', '$bytes', '$number', '$param'];
+
 /** The name of the only property of an object such as `{ $date: 0 }` or `{ $param: 'id' }`. */
 export function tagOf(data: unknown): string | undefined {
   const names = isPlainObject(data) ? Object.keys(data) : [];
-  return names.length === 1 && /^\$(date|bigint|bytes|number|param)$/.test(names[0]!) ? names[0] : undefined;
+  return names.length === 1 && TAGS.includes(names[0]!) ? names[0] : undefined;
 }
 
 /**
@@ -37,17 +39,21 @@ export function toData(query: unknown, root: string, limits: Required<QueryLimit
     const message = `${path.slice(0, 200)}: the query exceeds ${name}, which is ${limit}`;
     throw new MemoirError('OptionInvalid', message, { reason: 'QueryTooLarge', limit, actual });
   }
+  function countCharacters({ length }: string | Uint8Array, path: string): void {
+    characters += length;
+    assertWithin('charactersMax', characters, path);
+  }
   function copy(data: unknown, path: string, depth: number): unknown {
     assertWithin('depthMax', depth, path);
-    assertWithin('valuesMax', ++values, path);
-    if (typeof data === 'string' || data instanceof Uint8Array)
-      assertWithin('charactersMax', (characters += data.length), path);
+    values++;
+    assertWithin('valuesMax', values, path);
+    if (typeof data === 'string' || data instanceof Uint8Array) countCharacters(data, path);
     if (Array.isArray(data)) return Array.from(data, (item, i) => copy(item, `${path}.${i}`, depth + 1));
     if (!isPlainObject(data)) return valueToData(data, path);
     if (params !== undefined && tagOf(data) === '$param')
-      return copy(argument(params, data['$param'], path), path, depth);
+      return copy(valueOfParam(params, data['$param'], path), path, depth);
     const entries = Object.keys(data).map((name) => {
-      assertWithin('charactersMax', (characters += name.length), path);
+      countCharacters(name, path);
       return [name, copy(data[name], `${path}.${name}`, depth + 1)];
     });
     return Object.fromEntries(entries);
@@ -55,22 +61,33 @@ export function toData(query: unknown, root: string, limits: Required<QueryLimit
   return copy(query, root, 0);
 }
 
-function argument(params: Fields, name: unknown, path: string): unknown {
+function valueOfParam(params: Fields, name: unknown, path: string): unknown {
   const value = typeof name === 'string' ? getOwn(params, name) : undefined;
   // The first page has no cursor.
   if (value === undefined && !path.endsWith('.after'))
     throw invalidQuery(path, `the parameter ${show(name)} has no value`);
-  const isValue = (item: unknown): boolean => typeOf(item) !== 'object' || (tagOf(item) ?? '$param') !== '$param';
-  if (Array.isArray(value) ? value.every(isValue) : isValue(value)) return value;
+  const items: readonly unknown[] = Array.isArray(value) ? value : [value];
+  if (items.every(isSingleValue)) return value;
   throw invalidQuery(path, `the parameter ${show(name)} must be a value or a list of values, got ${show(value)}`);
 }
 
+/** False for lists, for objects such as operators, and for another parameter. */
+function isSingleValue(data: unknown): boolean {
+  if (typeOf(data) !== 'object') return true;
+  const tag = tagOf(data);
+  return tag !== undefined && tag !== '$param';
+}
+
 function valueToData(value: unknown, path: string): unknown {
-  const type = typeOf(value);
-  if (type === 'string' ? (value as string).isWellFormed() : /^(missing|null|boolean)/.test(type)) return value;
-  if (/^(number|bigint|bytes)/.test(type) || (type === 'date' && !isNaN(value as number)))
+  if (value === undefined || value === null || typeof value === 'boolean') return value;
+  if (typeof value === 'string') {
+    if (value.isWellFormed()) return value;
+    throw invalidQuery(path, `${show(value)} has a lone surrogate`);
+  }
+  const isValidDate = value instanceof Date && !Number.isNaN(value.getTime());
+  if (typeof value === 'number' || typeof value === 'bigint' || value instanceof Uint8Array || isValidDate)
     return JSON.parse(plainToJson(value));
-  throw invalidQuery(path, `${show(value)} ${type === 'string' ? 'has a lone surrogate' : 'is not a value'}`);
+  throw invalidQuery(path, `${show(value)} is not a value`);
 }
 
 /** The value that `toData` has encoded. */
@@ -79,17 +96,21 @@ export function valueFromData(data: unknown, path: string): Value {
   try {
     if (typeOf(data) !== 'object' || tagOf(data) !== undefined) return plainFromJson(data) as Value;
   } catch {
-    // Reported below.
+    // A malformed value such as `{ $bigint: 'x' }` gets the same error as any other object.
   }
   throw invalidQuery(path, `${show(data)} is not a value`);
 }
 
-/** The properties of an object in a query. */
-export function entriesOf(
-  data: unknown,
-  path: string,
-): readonly (readonly [name: string, data: unknown, path: string])[] {
+/** A property of an object in a query, with the path that errors show for it. */
+export type Property = readonly [name: string, data: unknown, path: string];
+
+export function assertObject(data: unknown, path: string): asserts data is Fields {
   if (!isPlainObject(data)) throw invalidQuery(path, `must be an object, got ${show(data)}`);
+}
+
+/** The properties of an object in a query. */
+export function entriesOf(data: unknown, path: string): readonly Property[] {
+  assertObject(data, path);
   return Object.entries(data).map(([name, item]) => [name, item, `${path}.${name}`]);
 }
 
