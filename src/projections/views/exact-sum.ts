@@ -1,8 +1,12 @@
-/** Numbers with an exact sum, in ascending order of magnitude, and how often NaN, Infinity and −Infinity were added. */
+/** A sum that one number cannot hold. `groupBy` stores these fields under these names. */
 interface Parts {
+  /** Numbers whose exact sum is that of the finite values, in ascending order of magnitude. */
   readonly parts: readonly number[];
+  /** How many of the values are NaN. */
   readonly nan: number;
+  /** How many are Infinity. */
   readonly up: number;
+  /** How many are −Infinity. */
   readonly down: number;
 }
 
@@ -15,8 +19,7 @@ export function addTo(sum: Sum, value: number, sign: 1 | -1): Sum {
     const total = sum + sign * value;
     if (roundingError(total, sum, sign * value) === 0) return total;
   }
-  const { parts, nan, up, down } =
-    typeof sum === 'number' ? { parts: sum === 0 ? [] : [sum], nan: 0, up: 0, down: 0 } : sum;
+  const { parts, nan, up, down } = expanded(sum);
   if (Number.isNaN(value)) return simplified({ parts, nan: nan + sign, up, down });
   if (value === Infinity) return simplified({ parts, nan, up: up + sign, down });
   if (value === -Infinity) return simplified({ parts, nan, up, down: down + sign });
@@ -38,15 +41,23 @@ export function sumOrAverage(kind: 'sum' | 'average', sum: Sum, count: number): 
   return kind === 'sum' ? totalOf(sum) : totalOf(sum) / count;
 }
 
-function simplified(sum: Parts): Sum {
-  const { parts, nan, up, down } = sum;
-  return nan === 0 && up === 0 && down === 0 && parts.length < 2 ? (parts[0] ?? 0) : sum;
+function expanded(sum: Sum): Parts {
+  if (typeof sum !== 'number') return sum;
+  return { parts: sum === 0 ? [] : [sum], nan: 0, up: 0, down: 0 };
 }
 
-/** The exact difference between `a + b` and its rounded value `total`; NaN on overflow. */
+/** A plain number, if one can hold the sum. */
+function simplified(sum: Parts): Sum {
+  const { parts, nan, up, down } = sum;
+  if (nan !== 0 || up !== 0 || down !== 0 || parts.length > 1) return sum;
+  return parts[0] ?? 0;
+}
+
+/** The exact difference between `a + b` and its rounded value `total`, by Knuth's two-sum; NaN on overflow. */
 function roundingError(total: number, a: number, b: number): number {
-  const c = total - a;
-  return a - (total - c) + (b - c);
+  const roundedB = total - a;
+  const roundedA = total - roundedB;
+  return a - roundedA + (b - roundedB);
 }
 
 /** Shewchuk's "grow expansion". The digits of the parts do not overlap, except where a sum would overflow. */
@@ -67,14 +78,15 @@ function addExactly(parts: readonly number[], value: number): readonly number[] 
   return result;
 }
 
-/** Rounds once, half to even, as Python's `fsum` does. */
+/** Adds the parts from the largest down until an addition loses digits, and so rounds only once, half to even. */
 function rounded(parts: readonly number[]): number {
   let left = parts.length - 1;
   let total = parts[left] ?? 0;
   let lost = 0;
   while (left > 0 && lost === 0) {
+    left--;
     const big = total;
-    const small = parts[--left]!;
+    const small = parts[left]!;
     total = big + small;
     lost = small - (total - big);
   }

@@ -1,4 +1,6 @@
-import type { IndexSpec, PrimaryField, Table } from '../../../codecs/definitions/table-types.js';
+import { invalidDefinition as invalid, show } from '../../../platform/errors.js';
+import { definitionOf, type TableDefinition } from '../../../codecs/definitions/table.js';
+import type { IndexSpec, PrimaryField, Table, Tables } from '../../../codecs/definitions/table-types.js';
 import type { DerivedTables } from '../definition/projection-types.js';
 
 /** An untyped row, or the data of an event. */
@@ -37,4 +39,25 @@ export interface FoldedChange {
 /** Numbers fields as `left0`, `left1` and so on, so that their names cannot clash with other columns. */
 export function columns<A>(prefix: string, fields: readonly string[], valueOf: (field: string, i: number) => A) {
   return Object.fromEntries(fields.map((field, i) => [`${prefix}${i}`, valueOf(field, i)]));
+}
+
+/** A count or a sum in a row of state. It is 0 if the row or the column is absent. */
+export function numberIn(state: Row | undefined, column: string): number {
+  return (state?.[column] ?? 0) as number;
+}
+
+export function valuesOf(row: Row, fields: readonly string[]): readonly unknown[] {
+  return fields.map((field) => row[field]);
+}
+
+/** The only entry of an object. @throws `DefinitionInvalid` if there is not exactly one */
+export function onlyEntry<A>(path: string, object: Readonly<Record<string, A>>, expected: string): [string, A] {
+  const [entry, another] = Object.entries(object);
+  if (entry !== undefined && another === undefined) return entry;
+  throw invalid(path, `must be one ${expected}, got ${show(Object.keys(object))}`);
+}
+
+export function onlyTable(of: Tables, path = 'of'): readonly [name: string, definition: TableDefinition] {
+  const [name, only] = onlyEntry(path, of, 'table by its name in the store, as in { orders }');
+  return [name, definitionOf(name, only, `${path}.${name}`)];
 }

@@ -1,14 +1,14 @@
 import * as t from 'io-ts';
 
-import { invalidDefinition as invalid, show } from '../../../platform/errors.js';
+import { invalidDefinition as invalid } from '../../../platform/errors.js';
 import { rowFields, type RowFields } from '../../../codecs/definitions/row-fields.js';
-import { definitionOf, plainTable, type TableDefinition } from '../../../codecs/definitions/table.js';
+import { plainTable, type TableDefinition } from '../../../codecs/definitions/table.js';
 import type { Declared, Input, PrimaryKey, RowOf, Table, Tables } from '../../../codecs/definitions/table-types.js';
 import { codeOf } from '../definition/fold-indexes.js';
 import { readyMadeProjection, type FoldParameters } from '../definition/projection.js';
 import type { Projection } from '../definition/projection-types.js';
 import { addTo, sumOrAverage, type Sum } from '../../../projections/views/exact-sum.js';
-import { columns } from './fold-tables.js';
+import { columns, numberIn, onlyTable, valuesOf } from './fold-tables.js';
 import type { FoldedChange, FoldedTable, FoldTables, IndexesFor, KeyFields, Row } from './fold-tables.js';
 import {
   fieldCodec,
@@ -90,8 +90,8 @@ export function groupBy<
   const groups = new Groups(name, definition, by, measures);
   const included = (where ?? (() => true)) as unknown as (row: Row) => boolean;
   const fold = (tx: FoldTables, { before, after }: FoldedChange): void => {
-    if (before !== undefined && included(before)) groups.count(tx, before, -1);
-    if (after !== undefined && included(after)) groups.count(tx, after, 1);
+    if (before !== undefined && included(before)) groups.add(tx, before, -1);
+    if (after !== undefined && included(after)) groups.add(tx, after, 1);
   };
   const tables = groups.tables(indexes);
   return readyMadeProjection(
@@ -103,9 +103,19 @@ export function groupBy<
 /** The suffix of the table with the row count and the sums of each group. */
 const GROUPS = 'groups';
 
+/**
+ * Maintains the tables of a `groupBy`. Their names and columns are stored, so they must not change:
+ *
+ * - `name` has the results.
+ * - `name.groups` has the state of each group: its fields (`g0`, `g1`, …), the number of its `rows`, an exact sum for
+ *   each summed field (`s0`, …), and the number of nulls in each of those that can be null (`n0`, …).
+ * - `name.field`, for each field with a `min` or `max`, has all its values in order, so that the next one is found when
+ *   the best is removed: the fields of the group, the `value`, and the primary key of the row (`k0`, …).
+ */
 class Groups {
   readonly #name: string;
   readonly #by: readonly string[];
+  /** True if `by` is a field, not a list, so that the key of a result is a single value. */
   readonly #isBare: boolean;
   readonly #measures: readonly NamedMeasure[];
   /** The fields with a `min` or `max` measure. */
@@ -115,7 +125,7 @@ class Groups {
   /** Those of them that can be null. */
   readonly #nullable: readonly string[];
   readonly #fields: RowFields;
-  readonly #key: readonly string[];
+  readonly #sourceKey: readonly string[];
 
   constructor(name: string, { codec, primaryKey }: TableDefinition, by: unknown, measures: unknown) {
     this.#name = name;
@@ -128,7 +138,7 @@ class Groups {
     this.#ordered = this.#fieldsOf(isExtreme);
     this.#summed = this.#fieldsOf(({ measure }) => measure === 'sum' || measure === 'average');
     this.#nullable = this.#summed.filter((field) => fieldCodec('measures', field, this.#fields).is(null));
-    this.#key = primaryKey;
+    this.#sourceKey = primaryKey;
   }
 
   get parameters(): FoldParameters {
@@ -137,87 +147,105 @@ class Groups {
   }
 
   #fieldsOf(matches: (measure: AnyMeasure) => boolean): readonly string[] {
-    return [...new Set(this.#measures.flatMap(([, one]) => (matches(one) ? [one.field] : [])))];
+    const measures = this.#measures.map(([, measure]) => measure).filter(matches);
+    return [...new Set(measures.map(({ field }) => field))];
   }
 
   tables(indexes: object): Tables {
-    const group = fieldCodecs('by', this.#by, this.#fields);
-    const parts = columns('g', this.#by, (field) => group[field]!);
-    const key = columns('k', this.#key, (field) => fieldCodec('of', field, this.#fields));
-    const rows = t.strict({ ...group, ...measuredCodecs(this.#measures, this.#fields) });
-    const nulls = columns('n', this.#nullable, () => NullCount);
-    const state = t.strict({ ...parts, rows: t.number, ...columns('s', this.#summed, () => StoredSum), ...nulls });
-    const primaryKey = this.#isBare ? this.#by[0] : this.#by;
+    const groupFields = fieldCodecs('by', this.#by, this.#fields);
+    const groupColumns = columns('g', this.#by, (field) => groupFields[field]!);
+    const keyColumns = columns('k', this.#sourceKey, (field) => fieldCodec('of', field, this.#fields));
+    const sumColumns = columns('s', this.#summed, () => StoredSum);
+    const nullColumns = columns('n', this.#nullable, () => NullCount);
+    const result = t.strict({ ...groupFields, ...measuredCodecs(this.#measures, this.#fields) });
+    const state = t.strict({ ...groupColumns, rows: t.number, ...sumColumns, ...nullColumns });
     const tables: Record<string, Table> = {
-      [this.#name]: plainTable(rows, { primaryKey, indexes }),
-      [this.#groups]: plainTable(state, { primaryKey: Object.keys(parts) }),
+      [this.#name]: plainTable(result, { primaryKey: this.#isBare ? this.#by[0] : this.#by, indexes }),
+      [this.#stateTable]: plainTable(state, { primaryKey: Object.keys(groupColumns) }),
     };
     for (const field of this.#ordered) {
-      // All values of the field in order, so that the next minimum is found when the current one is removed.
-      const value = fieldCodec('measures', field, this.#fields);
-      const order = [...Object.keys(parts), 'value', ...Object.keys(key)];
-      tables[this.#valuesOf(field)] = plainTable(t.strict({ ...parts, ...key, value }), { primaryKey: order });
+      const row = t.strict({ ...groupColumns, ...keyColumns, value: fieldCodec('measures', field, this.#fields) });
+      const primaryKey = [...Object.keys(groupColumns), 'value', ...Object.keys(keyColumns)];
+      tables[this.#valueTable(field)] = plainTable(row, { primaryKey });
     }
     return tables;
   }
 
-  /** Adds a row to its group, or removes it. */
-  count(tx: FoldTables, row: Row, sign: 1 | -1): void {
-    const group = this.#by.map((field) => row[field]);
-    const parts = columns('g', this.#by, (field) => row[field]);
-    for (const field of this.#ordered) {
-      const value = row[field];
-      const key = this.#key.map((part) => row[part]);
-      const ordered = tx[this.#valuesOf(field)]!;
-      if (sign < 0) ordered.delete([...group, value, ...key]);
-      else if (value !== null) ordered.put({ ...parts, value, ...columns('k', this.#key, (part) => row[part]) });
-    }
-    const groups = tx[this.#groups]!;
-    const previous = groups.get(group);
-    const rows = ((previous?.['rows'] ?? 0) as number) + sign;
+  /** Adds a row to its group; with the sign −1, removes it. */
+  add(tx: FoldTables, row: Row, sign: 1 | -1): void {
+    const group = valuesOf(row, this.#by);
+    const groupColumns = columns('g', this.#by, (field) => row[field]);
+    if (sign === 1) this.#insertValues(tx, groupColumns, row);
+    else this.#deleteValues(tx, group, row);
+    const states = tx[this.#stateTable]!;
+    const results = tx[this.#name]!;
+    const previous = states.get(group);
+    const rows = numberIn(previous, 'rows') + sign;
     if (rows === 0) {
-      groups.delete(group);
-      tx[this.#name]!.delete(this.#isBare ? group[0] : group);
+      states.delete(group);
+      results.delete(this.#isBare ? group[0] : group);
       return;
     }
-    const previousSum = (i: number): Sum => (previous?.[`s${i}`] ?? 0) as Sum;
-    const sums = columns('s', this.#summed, (field, i) => addTo(previousSum(i), (row[field] ?? 0) as number, sign));
+    const state = states.put({ ...groupColumns, rows, ...this.#sumsAfter(previous, row, sign) });
+    results.put(this.#resultRow(tx, group, state));
+  }
+
+  #insertValues(tx: FoldTables, groupColumns: Row, row: Row): void {
+    for (const field of this.#ordered) {
+      const value = row[field];
+      if (value === null) continue;
+      const keyColumns = columns('k', this.#sourceKey, (part) => row[part]);
+      tx[this.#valueTable(field)]!.put({ ...groupColumns, value, ...keyColumns });
+    }
+  }
+
+  #deleteValues(tx: FoldTables, group: readonly unknown[], row: Row): void {
+    for (const field of this.#ordered)
+      tx[this.#valueTable(field)]!.delete([...group, row[field], ...valuesOf(row, this.#sourceKey)]);
+  }
+
+  /** The columns with the sums and the numbers of nulls, after a row is added to a state or removed from it. */
+  #sumsAfter(previous: Row | undefined, row: Row, sign: 1 | -1): Row {
+    const sums = columns('s', this.#summed, (field, i) => addTo(sumIn(previous, i), (row[field] ?? 0) as number, sign));
     for (const [i, field] of this.#nullable.entries()) {
-      const nulls = ((previous?.[`n${i}`] ?? 0) as number) + (row[field] === null ? sign : 0);
+      const nulls = numberIn(previous, `n${i}`) + (row[field] === null ? sign : 0);
       if (nulls > 0) sums[`n${i}`] = nulls;
     }
-    const state = groups.put({ ...parts, rows, ...sums });
-    const fields = this.#by.map((field) => [field, row[field]]);
-    const results = this.#measures.map(([measure, one]) => [measure, this.#resultOf(tx, group, state, one)]);
-    tx[this.#name]!.put(Object.fromEntries([...fields, ...results]) as Row);
+    return sums;
   }
 
-  #resultOf(tx: FoldTables, prefix: readonly unknown[], state: Row, { measure, field }: AnyMeasure): unknown {
-    if (measure === 'count') return state['rows'];
-    if (measure === 'min') return tx[this.#valuesOf(field)]!.first({ prefix })?.['value'] ?? null;
-    if (measure === 'max') return tx[this.#valuesOf(field)]!.last({ prefix })?.['value'] ?? null;
-    const i = this.#nullable.indexOf(field);
-    const values = (state['rows'] as number) - (i < 0 ? 0 : ((state[`n${i}`] ?? 0) as number));
-    return sumOrAverage(measure, state[`s${this.#summed.indexOf(field)}`] as Sum, values);
+  #resultRow(tx: FoldTables, group: readonly unknown[], state: Row): Row {
+    const fields = this.#by.map((field, i) => [field, group[i]]);
+    const results = this.#measures.map(([name, measure]) => [name, this.#resultOf(tx, group, state, measure)]);
+    return Object.fromEntries([...fields, ...results]) as Row;
   }
 
-  get #groups(): string {
+  #resultOf(tx: FoldTables, group: readonly unknown[], state: Row, { measure, field }: AnyMeasure): unknown {
+    switch (measure) {
+      case 'count':
+        return state['rows'];
+      case 'min':
+        return tx[this.#valueTable(field)]!.first({ prefix: group })?.['value'] ?? null;
+      case 'max':
+        return tx[this.#valueTable(field)]!.last({ prefix: group })?.['value'] ?? null;
+      case 'sum':
+      case 'average': {
+        const nulls = this.#nullable.includes(field) ? numberIn(state, `n${this.#nullable.indexOf(field)}`) : 0;
+        return sumOrAverage(measure, sumIn(state, this.#summed.indexOf(field)), numberIn(state, 'rows') - nulls);
+      }
+    }
+  }
+
+  get #stateTable(): string {
     return `${this.#name}.${GROUPS}`;
   }
 
-  #valuesOf(field: string): string {
-    return field.startsWith(GROUPS) ? `${this.#groups}.${field}` : `${this.#name}.${field}`;
+  /** A field named `groups` would clash with the table of states, so names that begin that way get a further prefix. */
+  #valueTable(field: string): string {
+    return field.startsWith(GROUPS) ? `${this.#stateTable}.${field}` : `${this.#name}.${field}`;
   }
 }
 
-/** The only entry of an object. @throws `DefinitionInvalid` if there is not exactly one */
-export function onlyEntry<A>(path: string, object: Readonly<Record<string, A>>, expected: string): [string, A] {
-  const [entry, another] = Object.entries(object);
-  if (entry !== undefined && another === undefined) return entry;
-  throw invalid(path, `must be one ${expected}, got ${show(Object.keys(object))}`);
-}
-
-export function onlyTable(of: Tables, path = 'of'): readonly [name: string, definition: TableDefinition] {
-  const [name, only] = onlyEntry(path, of, 'table by its name in the store, as in { orders }');
-  return [name, definitionOf(name, only, `${path}.${name}`)];
+function sumIn(state: Row | undefined, position: number): Sum {
+  return (state?.[`s${position}`] ?? 0) as Sum;
 }

@@ -11,9 +11,8 @@ import type { Declared, IndexesOf, PrimaryKey, RowOf, Tables } from '../../../co
 import { codeOf } from '../definition/fold-indexes.js';
 import { readyMadeProjection } from '../definition/projection.js';
 import type { Projection } from '../definition/projection-types.js';
-import { onlyTable } from './group-by.js';
 import { fieldCodec } from './measures.js';
-import { columns } from './fold-tables.js';
+import { columns, onlyTable, valuesOf } from './fold-tables.js';
 import type { FoldedChange, FoldedTable, FoldTables, IndexesFor, KeyFields, Row } from './fold-tables.js';
 
 type Only<S extends Tables> = S[keyof S];
@@ -84,14 +83,10 @@ export function join<
   options: JoinOptions<N, L, O, C, P, I>,
 ): Projection<FoldedTable<N, TypeOf<C>, PrimaryKey<TypeOf<C>, P>, Declared<I>>, L & O> {
   const { name, left, right, on, row, primaryKey, indexes = {}, select, version = 1 } = options;
-  const sides = [sideOf('left', left, on[0]), sideOf('right', right, on[1])] as const;
-  const [one, other] = sides;
-  if (one.name === other.name)
-    throw invalid('right', `must not be the left table, ${show(one.name)}: a table cannot be joined with itself`);
-  if (one.width !== 0 && other.width !== 0 && one.width !== other.width) {
-    const widths = sides.map(({ name: of, index, width }) => `${index} of ${of} has ${width}`).join(', ');
-    throw invalid('on', `needs two indexes whose keys have equally many parts, but ${widths}`);
-  }
+  const leftSide = sideOf('left', left, on[0]);
+  const rightSide = sideOf('right', right, on[1]);
+  const sides = [leftSide, rightSide] as const;
+  checkSides(leftSide, rightSide);
   const isBare = !Array.isArray(primaryKey);
   const key = [primaryKey].flat() as readonly string[];
   const own = defineTable(readSchema(row, true), { primaryKey, indexes });
@@ -101,18 +96,18 @@ export function join<
     version,
     from: 'rows' as const,
     sources: { ...left, ...right },
-    indexes: { [one.name]: [one.index], [other.name]: [other.index], ...joined.indexes },
+    indexes: { [leftSide.name]: [leftSide.index], [rightSide.name]: [rightSide.index], ...joined.indexes },
     tables: { [name]: own, ...joined.pairTable() },
     on: {
       changes: {
-        [one.name]: (tx: FoldTables, change: FoldedChange) => joined.changed(tx, 0, change),
-        [other.name]: (tx: FoldTables, change: FoldedChange) => joined.changed(tx, 1, change),
+        [leftSide.name]: (tx: FoldTables, change: FoldedChange) => joined.changed(tx, leftSide, rightSide, change),
+        [rightSide.name]: (tx: FoldTables, change: FoldedChange) => joined.changed(tx, rightSide, leftSide, change),
       },
     },
   };
   return readyMadeProjection(definition, {
-    options: { on: [one.index, other.index], key },
-    details: [one.name, codeOf(select)],
+    options: { on: [leftSide.index, rightSide.index], key },
+    details: [leftSide.name, codeOf(select)],
   });
 }
 
@@ -132,9 +127,19 @@ function sideOf(side: Side['side'], of: Tables, index: string): Side {
   const [name, { primaryKey, codec, indexes }] = onlyTable(of, side);
   const common = { side, name, primaryKey, codec, index };
   if (index === PRIMARY) return { ...common, width: primaryKey.length, keysOf: (row) => [valuesOf(row, primaryKey)] };
-  const plan = indexes.find((one) => one.name === index);
+  const plan = indexes.find((candidate) => candidate.name === index);
   if (plan === undefined) throw invalid('on', `${name} has no index ${show(index)}. Use another one, or primaryKey`);
   return { ...common, width: plan.width, keysOf: (row) => plan.keysOf(row, { table: name, index }) };
+}
+
+function checkSides(left: Side, right: Side): void {
+  if (left.name === right.name)
+    throw invalid('right', `must not be the left table, ${show(left.name)}: a table cannot be joined with itself`);
+  const areWidthsKnown = left.width !== 0 && right.width !== 0;
+  if (areWidthsKnown && left.width !== right.width) {
+    const widths = [left, right].map(({ name, index, width }) => `${index} of ${name} has ${width}`).join(', ');
+    throw invalid('on', `needs two indexes whose keys have equally many parts, but ${widths}`);
+  }
 }
 
 interface JoinPlan {
@@ -174,35 +179,41 @@ class Joined {
   }
 
   /** Removes the pairs of the row before a change, and adds those of the row after it. */
-  changed(tx: FoldTables, side: 0 | 1, { before, after }: FoldedChange): void {
-    const { sides } = this.#plan;
-    const { primaryKey, keysOf } = sides[side];
-    const other = sides[1 - side]!;
-    if (before !== undefined) this.#removePairs(tx, side, valuesOf(before, primaryKey));
+  changed(tx: FoldTables, own: Side, other: Side, { before, after }: FoldedChange): void {
+    if (before !== undefined) this.#removePairs(tx, own, before);
     if (after === undefined) return;
-    for (const prefix of keysOf(after)) {
-      const range = { prefix };
-      const from = tx[other.name]!;
-      for (const match of Array.from(other.index === PRIMARY ? from.scan(range) : from.scan(other.index, range)))
-        if (side === 0) this.#addPair(tx, after, match);
+    for (const key of own.keysOf(after)) {
+      for (const match of rowsWithKey(tx, other, key)) {
+        if (own.side === 'left') this.#addPair(tx, after, match);
         else this.#addPair(tx, match, after);
+      }
     }
   }
 
-  #removePairs(tx: FoldTables, side: 0 | 1, prefix: readonly unknown[]): void {
-    const { name, sides, key, isBare, select } = this.#plan;
+  #removePairs(tx: FoldTables, { side, primaryKey }: Side, row: Row): void {
+    const { sides, key } = this.#plan;
     const pairs = tx[this.#pairs]!;
-    for (const pair of Array.from(side === 0 ? pairs.scan({ prefix }) : pairs.scan('byRight', { prefix }))) {
-      pairs.delete(sides.flatMap((one) => keyInPair(pair, one)));
-      const removed = key.map((_, i) => pair[`row${i}`]);
-      // Another pair may have the same joined row by now: within a batch, it can be added before this one is removed.
-      const [next] = pairs.scan('byRow', { prefix: removed, limit: 1 });
-      if (next === undefined) tx[name]!.delete(isBare ? removed[0] : removed);
-      else {
-        const [left, right] = sides.map((one) => tx[one.name]!.first({ prefix: keyInPair(next, one) }));
-        if (left !== undefined && right !== undefined) tx[name]!.put(select(left, right));
-      }
+    const range = { prefix: valuesOf(row, primaryKey) };
+    for (const pair of Array.from(side === 'left' ? pairs.scan(range) : pairs.scan('byRight', range))) {
+      pairs.delete(sides.flatMap((member) => keyInPair(pair, member)));
+      const joinedKey = key.map((_, i) => pair[`row${i}`]);
+      this.#removeJoinedRow(tx, joinedKey);
     }
+  }
+
+  /**
+   * Removes the joined row of a pair that has gone. Another pair may have the same key by now, because within a batch
+   * it can be added before this one is removed: then the row is computed from that pair.
+   */
+  #removeJoinedRow(tx: FoldTables, key: readonly unknown[]): void {
+    const { name, sides, isBare, select } = this.#plan;
+    const [successor] = tx[this.#pairs]!.scan('byRow', { prefix: key, limit: 1 });
+    if (successor === undefined) {
+      tx[name]!.delete(isBare ? key[0] : key);
+      return;
+    }
+    const [left, right] = sides.map((side) => tx[side.name]!.first({ prefix: keyInPair(successor, side) }));
+    if (left !== undefined && right !== undefined) tx[name]!.put(select(left, right));
   }
 
   #addPair(tx: FoldTables, left: Row, right: Row): void {
@@ -219,8 +230,9 @@ class Joined {
   }
 }
 
-function valuesOf(row: Row, fields: readonly string[]): readonly unknown[] {
-  return fields.map((field) => row[field]);
+function rowsWithKey(tx: FoldTables, { name, index }: Side, key: readonly unknown[]): Row[] {
+  const range = { prefix: key };
+  return Array.from(index === PRIMARY ? tx[name]!.scan(range) : tx[name]!.scan(index, range));
 }
 
 /** The primary key that one of the two rows of a pair has. */

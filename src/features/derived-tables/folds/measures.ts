@@ -69,7 +69,7 @@ export function sum<F extends string>(field: F): Measure<'sum', F> {
 }
 
 /**
- * The arithmetic mean of a field. Rounded as `sum` is.
+ * The arithmetic mean of a field. It is computed from an exact sum in `groupBy`, and from a rounded one in `window`.
  *
  * @example
  * ```ts
@@ -118,11 +118,14 @@ const KINDS = ['count', 'sum', 'average', 'min', 'max'];
 /** Checks measures against the fields of the rows. @throws `DefinitionInvalid` */
 export function measuresOf(value: unknown, fields: RowFields): readonly NamedMeasure[] {
   if (!isObject(value)) throw invalid('measures', `must be an object such as { total: count() }, got ${show(value)}`);
-  return Object.entries(value as Readonly<Record<string, AnyMeasure>>).map(([name, one]) => {
-    if (!isObject(one) || !KINDS.includes(one.measure))
-      throw invalid(`measures.${name}`, `must be count() or ${KINDS.slice(1).join(', ')} of a field, got ${show(one)}`);
-    if (one.measure !== 'count') fieldCodec(`measures.${name}`, one.field, fields);
-    return [name, { measure: one.measure, field: one.field }];
+  return Object.entries(value as Readonly<Record<string, AnyMeasure>>).map(([name, given]) => {
+    const path = `measures.${name}`;
+    if (!isObject(given) || !KINDS.includes(given.measure))
+      throw invalid(path, `must be count() or sum, average, min, max of a field, got ${show(given)}`);
+    const { measure, field } = given;
+    // This throws unless every row has the field.
+    if (measure !== 'count') fieldCodec(path, field, fields);
+    return [name, { measure, field }];
   });
 }
 
@@ -141,7 +144,8 @@ export function measureParameters(
   options: object,
 ): FoldParameters {
   const byName = Object.fromEntries(measures.map(([name, { measure, field }]) => [name, `${measure} ${field}`]));
-  return { options: { ...options, measures: byName }, skipsNull: measures.some(([, one]) => readsNull(one, fields)) };
+  const skipsNull = measures.some(([, measure]) => readsNull(measure, fields));
+  return { options: { ...options, measures: byName }, skipsNull };
 }
 
 export function isExtreme({ measure }: AnyMeasure): boolean {
@@ -161,10 +165,11 @@ export function fieldCodecs(path: string, names: readonly string[], fields: RowF
   return Object.fromEntries(names.map((name) => [name, fieldCodec(path, name, fields)]));
 }
 
+/** The codecs of the results of measures, by name. */
 export function measuredCodecs(measures: readonly NamedMeasure[], fields: RowFields): t.Props {
-  const codecOf = ([name, one]: NamedMeasure): t.Mixed => {
-    if (isExtreme(one)) return fieldCodec(`measures.${name}`, one.field, fields);
-    return readsNull(one, fields) ? t.union([t.number, t.null]) : t.number;
+  const codecOf = (name: string, measure: AnyMeasure): t.Mixed => {
+    if (isExtreme(measure)) return fieldCodec(`measures.${name}`, measure.field, fields);
+    return readsNull(measure, fields) ? t.union([t.number, t.null]) : t.number;
   };
-  return Object.fromEntries(measures.map((measure) => [measure[0], codecOf(measure)]));
+  return Object.fromEntries(measures.map(([name, measure]) => [name, codecOf(name, measure)]));
 }

@@ -6,8 +6,8 @@ import { plainTable, type TableDefinition } from '../../../codecs/definitions/ta
 import type { IndexesOf, Input, PrimaryField, RowOf, Table, Tables } from '../../../codecs/definitions/table-types.js';
 import { readyMadeProjection } from '../definition/projection.js';
 import type { Projection } from '../definition/projection-types.js';
-import { onlyTable } from './group-by.js';
 import { fieldCodecs } from './measures.js';
+import { onlyTable, valuesOf } from './fold-tables.js';
 import type { FoldedChange, FoldedTable, FoldTables, Row } from './fold-tables.js';
 
 /** A row with its rank in its group, starting at 1. */
@@ -91,7 +91,7 @@ class Ranking {
 
   constructor(source: string, { codec, indexes }: TableDefinition, options: AnyTopN) {
     const { name, index, n, by = [], reverse = false } = options;
-    const plan = indexes.find((one) => one.name === index);
+    const plan = indexes.find((candidate) => candidate.name === index);
     if (plan === undefined) throw invalid('index', `${source} has no index ${show(index)}`);
     if (plan.kind !== 'on' || plan.partial || plan.sparse)
       throw invalid('index', `must consist of fields and contain every row once, but ${show(index)} does not`);
@@ -106,21 +106,27 @@ class Ranking {
   }
 
   changed(tx: FoldTables, { before, after }: FoldedChange): void {
-    const isSameGroup = this.options.by.every((field) => before?.[field] === after?.[field]);
     if (before !== undefined) this.#rank(tx, before);
-    if (after !== undefined && (before === undefined || !isSameGroup)) this.#rank(tx, after);
+    if (after === undefined) return;
+    const staysInGroup = before !== undefined && this.options.by.every((field) => before[field] === after[field]);
+    if (!staysInGroup) this.#rank(tx, after);
   }
 
   /** Ranks the group of a row. */
   #rank(tx: FoldTables, member: Row): void {
     const { name, index, n, by, reverse } = this.options;
     const ranked = tx[name]!;
-    const prefix = by.map((field) => member[field]);
+    const prefix = valuesOf(member, by);
     const group = Object.fromEntries(by.map((field) => [field, member[field]]));
     const keyOf = (rank: number): unknown => (prefix.length === 0 ? rank : [...prefix, rank]);
-    let rank = 0;
-    for (const row of Array.from(tx[this.#source]!.scan(index, { prefix, limit: n, reverse })))
-      if (ranked.get(keyOf(++rank))?.['row'] !== row) ranked.put({ ...group, rank, row });
-    while (ranked.delete(keyOf(++rank)));
+    const best = Array.from(tx[this.#source]!.scan(index, { prefix, limit: n, reverse }));
+    let rank = 1;
+    for (const row of best) {
+      const isUnchanged = ranked.get(keyOf(rank))?.['row'] === row;
+      if (!isUnchanged) ranked.put({ ...group, rank, row });
+      rank++;
+    }
+    // If the group has shrunk, its last ranks are left over.
+    while (ranked.delete(keyOf(rank))) rank++;
   }
 }

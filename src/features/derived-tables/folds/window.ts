@@ -1,18 +1,17 @@
 import * as t from 'io-ts';
 
 import { invalidDefinition as invalid, show } from '../../../platform/errors.js';
-import { compareKeys, type KeyPart } from '../../../codecs/keys/key.js';
+import { compareParts, type KeyPart } from '../../../codecs/keys/key.js';
 import type { TypeOf } from '../../../codecs/values/codec.js';
 import type { Events } from '../../../codecs/definitions/event-types.js';
 import { eventCodecOf } from '../../events/event.js';
-import { rowFields } from '../../../codecs/definitions/row-fields.js';
+import { rowFields, type RowFields } from '../../../codecs/definitions/row-fields.js';
 import { plainTable } from '../../../codecs/definitions/table.js';
 import type { Table } from '../../../codecs/definitions/table-types.js';
 import { sumOrAverage } from '../../../projections/views/exact-sum.js';
 import { readyMadeProjection } from '../definition/projection.js';
 import type { FoldedBatch, Projection } from '../definition/projection-types.js';
-import type { FoldedTable, FoldTables, Row } from './fold-tables.js';
-import { onlyEntry } from './group-by.js';
+import { numberIn, onlyEntry, type FoldedTable, type FoldTables, type Row } from './fold-tables.js';
 import { measuredCodecs, measureParameters, measuresOf, NullCount, readsNull } from './measures.js';
 import type { Measured, Measures, NamedMeasure } from './measures.js';
 
@@ -81,26 +80,25 @@ export function window<
   const measures = measuresOf(options.measures, fields);
   const taken = measures.find(([measure]) => measure === 'start' || measure === ROWS);
   if (taken !== undefined) throw invalid(`measures.${taken[0]}`, 'has a reserved name. Rename the measure');
-  const averages = measures.filter(([, { measure }]) => measure === 'average');
-  const sums = averages.map(([measure]) => [sumOf(measure), t.number]);
-  const nulls = averages.filter(([, one]) => readsNull(one, fields)).map(([measure]) => [nullsOf(measure), NullCount]);
-  const states = `${name}.sums`;
-  const byStart = (props: t.Props): Table =>
-    plainTable(t.strict({ start: t.number, ...props }), { primaryKey: 'start' });
+  const stateTable = `${name}.sums`;
   const tables = {
-    [name]: byStart(measuredCodecs(measures, fields)),
-    [states]: byStart({ [ROWS]: t.number, ...(Object.fromEntries([...sums, ...nulls]) as t.Props) }),
+    [name]: tableByStart(measuredCodecs(measures, fields)),
+    [stateTable]: tableByStart(stateCodecs(measures, fields)),
   };
   const fold = (tx: FoldTables, { data }: { readonly data: Row }, { at }: FoldedBatch): void => {
     const start = Math.floor(at / every) * every;
-    const own = tx[name]!;
-    const state = tx[states]!;
-    const previous = own.get(start);
-    if (previous === undefined && keep !== Infinity)
-      for (const one of [own, state]) one.deleteRange({ lte: [start - keep * every] });
-    const [results, next] = addEvent(measures, data, previous, state.get(start));
-    state.put({ start, ...next });
-    own.put({ start, ...results });
+    const results = tx[name]!;
+    const states = tx[stateTable]!;
+    const previous = results.get(start);
+    const isNewWindow = previous === undefined;
+    if (isNewWindow && keep !== Infinity) {
+      const expired = { lte: [start - keep * every] };
+      results.deleteRange(expired);
+      states.deleteRange(expired);
+    }
+    const state = stateAfter(measures, states.get(start), data);
+    states.put({ start, ...state });
+    results.put({ start, ...resultsAfter(measures, previous, state, data) });
   };
   return readyMadeProjection(
     { name, version, events: of, tables, indexes: {}, on: { [type]: fold } },
@@ -111,29 +109,58 @@ export function window<
 /** The field with the number of events in a window. */
 const ROWS = 'rows';
 
-/** Adds an event to a window: returns the new results, and the sums and row count that they are computed from. */
-function addEvent(measures: readonly NamedMeasure[], data: Row, previous: Row = {}, state: Row = {}): [Row, Row] {
-  const rows = ((state[ROWS] ?? 0) as number) + 1;
-  const sums: Record<string, unknown> = { [ROWS]: rows };
+function tableByStart(props: t.Props): Table {
+  return plainTable(t.strict({ start: t.number, ...props }), { primaryKey: 'start' });
+}
+
+/** The state of a window is what its results do not tell: the number of events, and the parts of each average. */
+function stateCodecs(measures: readonly NamedMeasure[], fields: RowFields): t.Props {
+  const averages = measures.filter(([, { measure }]) => measure === 'average');
+  const codecs: t.Props = { [ROWS]: t.number };
+  for (const [name] of averages) codecs[sumOf(name)] = t.number;
+  for (const [name, average] of averages) if (readsNull(average, fields)) codecs[nullsOf(name)] = NullCount;
+  return codecs;
+}
+
+/** Adds an event to the state of a window. */
+function stateAfter(measures: readonly NamedMeasure[], previous: Row | undefined, data: Row): Row {
+  const state: Record<string, number> = { [ROWS]: numberIn(previous, ROWS) + 1 };
+  for (const [name, { measure, field }] of measures) {
+    if (measure !== 'average') continue;
+    const value = (data[field] ?? null) as number | null;
+    state[sumOf(name)] = numberIn(previous, sumOf(name)) + (value ?? 0);
+    const nulls = numberIn(previous, nullsOf(name)) + (value === null ? 1 : 0);
+    if (nulls > 0) state[nullsOf(name)] = nulls;
+  }
+  return state;
+}
+
+/** Adds an event to the results of a window. `state` already includes the event. */
+function resultsAfter(measures: readonly NamedMeasure[], previous: Row | undefined, state: Row, data: Row): Row {
+  const rows = numberIn(state, ROWS);
   const results: Record<string, unknown> = {};
   for (const [name, { measure, field }] of measures) {
-    const value = (data[field] ?? null) as KeyPart;
-    const present = (previous[name] ?? null) as KeyPart;
-    if (measure === 'count') results[name] = rows;
-    else if (measure === 'average') {
-      const sum = ((state[sumOf(name)] ?? 0) as number) + ((value ?? 0) as number);
-      const nulls = ((state[nullsOf(name)] ?? 0) as number) + (value === null ? 1 : 0);
-      sums[sumOf(name)] = sum;
-      if (nulls > 0) sums[nullsOf(name)] = nulls;
-      results[name] = sumOrAverage(measure, sum, rows - nulls);
-    } else if (value === null) results[name] = present;
-    else if (measure === 'sum') results[name] = ((present ?? 0) as number) + (value as number);
-    else {
-      const order = compareKeys([value], [present]);
-      results[name] = present === null || (measure === 'min' ? order < 0 : order > 0) ? value : present;
+    if (measure === 'count') {
+      results[name] = rows;
+    } else if (measure === 'average') {
+      const values = rows - numberIn(state, nullsOf(name));
+      results[name] = sumOrAverage(measure, numberIn(state, sumOf(name)), values);
+    } else {
+      const result = (previous?.[name] ?? null) as KeyPart;
+      results[name] = combine(measure, result, (data[field] ?? null) as KeyPart);
     }
   }
-  return [results, sums];
+  return results;
+}
+
+/** Adds a value to a measure that needs no state besides its result, which is null until there is a value. */
+function combine(measure: 'sum' | 'min' | 'max', result: KeyPart, value: KeyPart): KeyPart {
+  if (value === null) return result;
+  if (measure === 'sum') return ((result ?? 0) as number) + (value as number);
+  if (result === null) return value;
+  const order = compareParts(value, result);
+  const isBetter = measure === 'min' ? order < 0 : order > 0;
+  return isBetter ? value : result;
 }
 
 function sumOf(measure: string): string {
