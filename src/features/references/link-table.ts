@@ -67,9 +67,9 @@ function fittingIndex(
     return first.length === fields.length && fields.every((field) => first.includes(field));
   };
   if (begins(primaryKey)) return { index: PRIMARY, order: orderOf(primaryKey, fields), isOrdered: true };
-  const found = indexes.find(({ kind, named, partial, sparse, fold }) => {
-    // A sparse index lacks rows without a value in a further field. `fold` tells whether the index is in lower case.
-    const isComplete = !partial && fold('A') === 'A' && (!sparse || named.length === fields.length);
+  const found = indexes.find(({ kind, named, partial, sparse, lower }) => {
+    // A sparse index lacks rows without a value in a further field.
+    const isComplete = !partial && !lower && (!sparse || named.length === fields.length);
     return kind === 'on' && isComplete && begins(named);
   });
   if (found === undefined) return undefined;
