@@ -11,20 +11,29 @@ export interface ConnectOptions<S extends Tables, C> {
   readonly url: string | URL;
   /** The tables that the server has, or some of them. */
   readonly tables: S;
+  /** The commands that `run` can call, by name: the same definitions as on the server. */
   readonly commands?: C;
-  /** Who is logged in, as `authenticate` of the server returns it. Commands get it when they run here. */
+  /**
+   * The logged-in user, as the server's `authenticate` finds it. Handlers get this user when they run on the client.
+   */
   readonly user: User;
   /** Headers for each request, such as `authorization`. A function is called each time, so it can renew a token. */
   readonly headers?: HeaderFields | (() => HeaderFields | Promise<HeaderFields>);
   /** Replaces the global `fetch`, for example to send cookies to another origin. */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
-  /** Keeps the rows and the waiting commands in IndexedDB, under this name and the id of the user. Default: nowhere. */
+  /**
+   * A name under which synced rows and waiting commands are saved in IndexedDB, separately for each user. By default,
+   * they are kept only in memory.
+   */
   readonly storage?: string;
   /** How long rows stay synced after the last subscriber of their query has left, in ms. Default: 5000. */
   readonly lingerMs?: number;
-  /** As for a store: in development, the default, rows are frozen. */
+  /** As for a store. In `development`, the default, rows are frozen so that they cannot be modified by accident. */
   readonly mode?: 'development' | 'production';
-  /** Receives errors that no caller can catch, such as refusals of closed tabs' commands. Default: `console.error`. */
+  /**
+   * Called with errors that no caller can catch, such as a storage failure, or the rejection of a command that a closed
+   * tab left behind. Default: `console.error`.
+   */
   readonly onError?: (error: unknown) => void;
 }
 
@@ -45,27 +54,31 @@ export interface WaitingCommand {
   readonly input: unknown;
 }
 
-/** The connection of a client, and what is waiting for it. */
+/** The connection state of a client, and its unanswered commands. */
 export interface ClientStatus {
-  /** It is `offline` after a failed attempt and after `disconnect`. */
+  /** The state of the connection. It is `offline` after a failed attempt to connect, and after `disconnect`. */
   readonly connection: 'connecting' | 'online' | 'offline' | 'closed';
-  /** The server's state that the client shows. It advances at least with each heartbeat. */
+  /** The position in the server's log up to which the client is synced. Updates and heartbeats advance it. */
   readonly position: Position | undefined;
+  /** The commands that the server has not answered yet. */
   readonly waiting: readonly WaitingCommand[];
   /** Why the server has refused the last request. The client keeps trying. */
   readonly problem: Problem | undefined;
-  /** What the user has to do about the problem, if anything. Waiting commands are kept. */
+  /** What the user must do to resolve `problem`, if anything: log in, or reload the page. Waiting commands are kept. */
   readonly needs: 'login' | 'reload' | undefined;
 }
 
-/** A local copy of the rows that its live queries need, with commands that take effect at once. */
+/**
+ * The result of `connect`. A client keeps a local copy of the rows that its live queries need, and applies commands
+ * optimistically, before the server confirms them.
+ */
 export interface Client<S extends Tables, C> extends Disposable {
   /**
-   * Emits the result of a query at once, and then each one that differs. Its rows are synced while it has subscribers.
-   * It fails with a `ServerError` if the server refuses the query.
+   * Emits the result of a query immediately, and again whenever it changes. The query's rows are synced while it has
+   * subscribers. The observable fails with a `ServerError` if the server refuses the query.
    */
   live<A>(query: Query<A, View<S>>): Observable<Synced<A>>;
-  /** What `live` would emit first. It syncs nothing. */
+  /** Returns the result of a query on the rows that the client already holds, without starting to sync the query. */
   peek<A>(query: Query<A, View<S>>): Synced<A>;
   /**
    * Asks the server for the result of a query, once.
@@ -78,21 +91,26 @@ export interface Client<S extends Tables, C> extends Disposable {
     options?: { readonly at?: number | Position | Date; readonly signal?: AbortSignal },
   ): Promise<A>;
   /**
-   * Runs a command here at once, and on the server exactly once, in order, whenever that can be reached.
+   * Runs a command optimistically on the client, and queues it for the server. The server runs the queued commands in
+   * order and exactly once, as soon as it can be reached.
    *
    * @returns the server's result, once the client's state includes the command
-   * @throws (rejects) a `Rejection` if the server refuses it, and its effects are taken back; `RowInvalid` or
-   *   `UnknownField` for its input; `PendingFull` if 10,000 are waiting; `StoreClosed` if the client is closed first,
-   *   and the command may still run
+   * @throws (rejects) a `Rejection` if the server refuses the command, whose local effects are then rolled back;
+   *   `RowInvalid` or `UnknownField` for invalid input; `OptionInvalid` for an unknown name; `PendingFull` if 10,000
+   *   commands are waiting; `StoreClosed` if the client is closed first, in which case the command may still run
    */
   run<N extends keyof C & string>(name: N, input: InputOf<C[N]>): Promise<AnswerOf<Pick<C, N>>>;
+  /** The current connection state and waiting commands. */
   readonly status: ClientStatus;
   /** Emits the status at once, and then each change. */
   statusChanges(): Observable<ClientStatus>;
-  /** Stops using the network until `reconnect`. Queries and commands go on. */
+  /** Goes offline until `reconnect` is called. Live queries keep working on the local rows, and commands are queued. */
   disconnect(): void;
   /** Tries to reach the server now, for example after a login. */
   reconnect(): void;
-  /** Ends live queries and the connection. @param options `forget`: also deletes the storage, as at a logout */
+  /**
+   * Ends all live queries and closes the connection.
+   * @param options `forget: true` also deletes the data saved in IndexedDB, for example at logout
+   */
   close(options?: { readonly forget?: boolean }): Promise<void>;
 }

@@ -22,11 +22,11 @@ import { Subscriptions } from './subscriptions.js';
 import { isUnreadable, linesOf, needOf, poster, ServerError, type Post } from './transport.js';
 
 /**
- * Connects to a server of `memoir/server`. It returns at once, and reaches the server in the background, again and
- * again.
+ * Creates a client for a server of `memoir/server`. The client is returned immediately and connects in the background.
+ * If the connection fails or is lost, the client retries with exponential backoff.
  *
  * @param options the `url`, the `tables` and `commands` that the server has, and the `user`; see {@link ConnectOptions}
- * @throws `DefinitionInvalid`, `OptionInvalid`
+ * @throws `OptionInvalid` for a missing, unknown or invalid option; `DefinitionInvalid` for an invalid definition
  *
  * @example
  * ```ts ignore it needs a server

@@ -4,7 +4,7 @@ import { fromWire } from '../protocol/wire-values.js';
 import type { ClientStatus, ConnectOptions } from './client-types.js';
 
 /**
- * The server has refused a request.
+ * The error for a request that the server has refused. `problem` has the HTTP status, the error code and the details.
  *
  * @example
  * ```ts

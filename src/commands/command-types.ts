@@ -10,15 +10,20 @@ import type {
 import type { Caller, User } from '../protocol/caller.js';
 import type { Refusal } from '../protocol/commands.js';
 
-/** What a command's handler is told about its entry. */
+/** The third argument of a command handler: the command's entry in the replicated log. */
 export interface EntryInfo {
+  /** The position of the entry in the replicated log. */
   readonly index: number;
+  /** The term of the entry, as in Raft. */
   readonly term: number;
-  /** When it was proposed, in ms since 1970, by the proposer's clock. Other clocks differ between nodes: read none. */
+  /**
+   * When the command was proposed, in ms since 1970, by the proposer's clock. Use this time instead of reading a clock,
+   * which would give a different time on each node.
+   */
   readonly at: number;
 }
 
-/** What the handler of a user's command is told. Outside a state machine, `index` and `term` are 0. */
+/** The third argument of a handler defined with `forUser`. Outside a state machine, `index` and `term` are 0. */
 export interface CallInfo<U extends User = User> extends EntryInfo, Caller<U> {}
 
 /** The function that executes a command: it reads and writes through `tx`, and returns the answer. */
@@ -32,10 +37,10 @@ export type Handler<S extends Tables, I, A, E extends EventSchemas = NoEvents, I
 export interface Command<S extends Tables, I, A, E extends EventSchemas = NoEvents> {
   /** The codec of the handler's input. */
   readonly codec: Codec;
-  /** The Standard Schema that makes this input of what is proposed. */
+  /** The Standard Schema, if one was given. It validates the caller's input, and its output goes to the handler. */
   readonly schema?: StandardSchema;
   readonly handler: Handler<S, I, A, E>;
-  /** `unknown`, because the handler already determines the type of the input. */
+  /** The version of the input, and the conversions from older versions. */
   readonly options: CommandOptions<unknown>;
 }
 
@@ -53,13 +58,16 @@ export interface Upcast<I, C = Codec> {
   readonly codec: C;
   /** Set by `commandOn` if `codec` was a Standard Schema. */
   readonly schema?: StandardSchema;
+  /** Converts an input of the older version to the next version. */
   readonly to: (input: never) => I | Readonly<Record<string, unknown>>;
 }
 
+/** Commands by name, as passed to `createFsm`, `serve` and `connect`. */
 export type Commands<S extends Tables, E extends EventSchemas = NoEvents> = Readonly<
   Record<string, Command<S, never, unknown, E>>
 >;
 
+/** The type of the input that a caller passes to the command `C`. */
 export type InputOf<C> = C extends { readonly schema: infer Z }
   ? WrittenOf<Z>
   : C extends { readonly handler: (tx: never, input: infer I, entry: EntryInfo) => unknown }
@@ -73,10 +81,13 @@ export type AnswerOf<C> = {
 
 export type AnyCommand = Command<Tables, never, unknown>;
 
-/** What `serve` needs to know about an entry that it has proposed. */
+/** The part of an `Answer` that `serve` reads. It is present for commands that `serve` has proposed. */
 export interface CallAnswer {
-  /** `repeated`: the outcome is that of an earlier entry. `early`: an earlier command is missing, and nothing ran. */
+  /**
+   * `new`: this is the first entry with the command. `repeated`: the command is a retry, and the outcome is that of the
+   * earlier entry. `early`: the command did not run, because a command that must precede it is missing.
+   */
   readonly kind: 'new' | 'repeated' | 'early';
-  /** What the user may know of a rejection. */
+  /** The details of a rejection that may be sent to the user. */
   readonly refusal?: Refusal | undefined;
 }

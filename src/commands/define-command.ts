@@ -27,8 +27,8 @@ export interface DefineCommand<S extends Tables, E extends EventSchemas = NoEven
 /** What `commandOn` returns. */
 export interface DefineCommands<S extends Tables, E extends EventSchemas = NoEvents> extends DefineCommand<S, E> {
   /**
-   * Returns a function that defines commands which users call through `memoir/server`. Their handlers also get `user`,
-   * `id` and `newId`. An entry without a user is rejected with the code `UserMissing`.
+   * Returns a function that defines commands which users call through `memoir/server`. The third argument of their
+   * handlers also has `user`, `id` and `newId`. An entry without a user is rejected with the code `UserMissing`.
    *
    * @typeParam U what `authenticate` returns as the user
    */
@@ -38,8 +38,8 @@ export interface DefineCommands<S extends Tables, E extends EventSchemas = NoEve
 /**
  * Returns a function that defines commands on the given tables, with typed transactions.
  *
- * @param _tables the tables of the state machine
- * @param _events its domain events, if it has any
+ * @param _tables the tables of the store or state machine; used only for their types
+ * @param _events its domain events, if it has any; used only for their types
  * @returns the function to define commands with; see {@link DefineCommand}
  *
  * @example

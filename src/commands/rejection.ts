@@ -1,7 +1,8 @@
 import { MemoirError, messageOf } from '../entries/index.js';
 
 /**
- * The error by which a command rejects its input. Its writes are undone. The answer has the code, message and data.
+ * Throw this error in a command handler to reject the command and roll back its writes. The answer of a state machine
+ * has the code, message and data; a client of `serve` receives only the code and data.
  *
  * @example
  * ```ts
@@ -15,8 +16,8 @@ export class Rejection extends Error {
   override readonly name = 'Rejection';
 
   /**
-   * @param code for programs
-   * @param message for people
+   * @param code a machine-readable code of your choice
+   * @param message a human-readable explanation
    * @param data plain data for the proposer; it is not stored in the batch
    */
   constructor(

@@ -36,7 +36,10 @@ export interface CommandIdRow extends StoredOutcome {
   readonly expires: number;
 }
 
-/** The tables in which a store remembers which commands have run. Only the server writes them. */
+/**
+ * The tables in which a store records which commands have run. `sessionTables` creates them; only the server writes to
+ * them.
+ */
 export type SessionTables = {
   readonly 'memoir.sessions': Table<SessionRow, readonly [user: string, client: string]>;
   readonly 'memoir.outcomes': Table<OutcomeRow, readonly [user: string, client: string, sequence: number]>;
@@ -44,8 +47,8 @@ export type SessionTables = {
 };
 
 /**
- * Defines the tables that a store or a state machine needs to run commands from the network exactly once. They are
- * state like any other: logs, snapshots and replicas have them.
+ * Defines the tables that a store or a state machine needs to run commands from the network exactly once. Spread the
+ * result into its `tables`. They are ordinary tables, so they are included in logs, snapshots and replicas.
  *
  * @example
  * ```ts

@@ -10,11 +10,12 @@ import { SOCKET_NAME, socketPath, type ControlAnswer, type ControlRequest, type 
 const NOBODY: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'ECONNREFUSED'];
 
 /**
- * Asks the program that has a data folder open to write to it. The program must have called `openControlSocket`.
+ * Sends a request, such as a write or an undo, to the running program that has a data folder open. That program must
+ * have called `openControlSocket`.
  *
  * @param dir the data folder
  * @param message what to do; see {@link ControlRequest}
- * @returns the batch; undefined if no program listens
+ * @returns the offset of the batch and its number of changes; undefined if no program is listening
  * @throws (rejects) the error of the store, with its code and message; `OutcomeUnknown` if the program ends meanwhile;
  *   `OptionInvalid` if the path is too long for a socket
  *

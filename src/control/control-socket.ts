@@ -24,7 +24,7 @@ interface ControlledSyncStore {
   saveSnapshot(): Promise<number>;
 }
 
-/** An open socket. It does not keep the process alive. */
+/** The result of `openControlSocket`. The open socket does not keep the process alive. */
 export interface ControlSocket extends AsyncDisposable {
   /** Stops taking requests. Call it before you close the store. */
   close(): Promise<void>;

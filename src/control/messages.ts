@@ -2,7 +2,7 @@ import { join, relative, resolve } from 'node:path';
 
 import { MemoirError, type ErrorCode, type ErrorFields, type Meta } from '../entries/index.js';
 
-/** A row, and the key by which `get` finds it; no key if the row lacks a part of it. */
+/** A row to write, with its primary key as `get` takes it. `key` is omitted if the row lacks a field of the key. */
 export interface KeyedRow {
   readonly key?: unknown;
   readonly row: unknown;
@@ -16,15 +16,17 @@ export type ControlRequest =
       readonly kind: 'write';
       readonly table: string;
       readonly rows: readonly KeyedRow[];
-      /** What to do with a row whose key is taken by another one. Equal rows are not written again. */
+      /** What to do if a different row with the same key exists. An equal row is never written again. */
       readonly onConflict: 'refuse' | 'replace' | 'skip';
       readonly meta: Meta;
     }
   | { readonly kind: 'undo'; readonly offset: number; readonly meta: Meta };
 
-/** The offset of the batch, or of the newest one if nothing has changed. */
+/** The answer to a `ControlRequest`. */
 export interface ControlAnswer {
+  /** The offset of the batch that was written, or of the newest batch if nothing has changed. */
   readonly offset: number;
+  /** The number of changes in the batch; 0 if nothing has changed. */
   readonly changes: number;
 }
 

@@ -27,10 +27,11 @@ export interface FsmOptions<
   StoreOptions<S, E>,
   'clock' | 'snapshot' | 'stateHash' | 'projections' | 'effects' | 'upgrades' | 'expiry' | 'clockJumpMax'
 > {
+  /** The commands by name, defined with `commandOn`. */
   readonly commands: C;
   /** Projections of what the commands write, as defined with `projection`. They are the same on every node. */
   readonly projections?: P;
-  /** What to do with an unknown or invalid command: `halt` (the default), or `skip`, on every node or on none. */
+  /** What to do with an unknown or invalid command: `halt` (the default) or `skip`. Use the same value on all nodes. */
   readonly onInvalid?: OnInvalid;
   /** Treats a gap between indexes as an error, for logs that deliver every entry; false by default. */
   readonly contiguous?: boolean;
@@ -46,7 +47,7 @@ export interface FsmOptions<
  *
  * @param options tables, commands, and store options; see {@link FsmOptions}
  * @returns an empty state machine at index 0
- * @throws `DefinitionInvalid`
+ * @throws `DefinitionInvalid` if a table, a command or another definition is invalid
  *
  * @example
  * ```ts

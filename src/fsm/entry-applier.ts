@@ -13,6 +13,7 @@ import { SETUP_COMMANDS, type StoreSetup } from './setup.js';
 import type { AnyCommand, EntryInfo } from '../commands/command-types.js';
 import type { Answer, Entry } from './types.js';
 
+/** What a state machine does with a command that is unknown or cannot be decoded: stop, or skip the entry. */
 export type OnInvalid = 'halt' | 'skip';
 
 export interface EntryApplierParts {

@@ -47,12 +47,15 @@ export interface FsmSnapshot {
   release(): void;
 }
 
+/** Options of `Fsm.waitFor`. */
 export interface WaitOptions {
+  /** Cancels the wait, which then rejects with `WaitAborted`. */
   readonly signal?: AbortSignal;
 }
 
+/** Options of `Fsm.watch`. */
 export interface WatchOptions extends WaitOptions {
-  /** The index of the result that the caller has. The query returns when the result differs from that one. */
+  /** The index at which the caller last read the result. `watch` resolves when the result differs from that result. */
   readonly since: number;
   /** After this time, in milliseconds, the query returns the current result; `Infinity` waits forever. */
   readonly timeoutMs: number;
@@ -64,7 +67,7 @@ export interface Watched<A> {
   readonly value: A;
 }
 
-/** What consensus, such as Raft, needs of a state machine. Write adapters against it; {@link Fsm} implements it. */
+/** The methods that a consensus library, such as Raft, calls. Write adapters against it; {@link Fsm} implements it. */
 export interface StateMachine {
   /** The index of the newest applied entry. Deliver the entries after it. */
   readonly appliedIndex: number;
@@ -87,12 +90,18 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
   readonly store: ReadableStore<S, E>;
   /** The index of the newest entry that was applied or restored; 0 if there is none. */
   readonly appliedIndex: number;
-  /** Encodes a command, to be proposed. Equal inputs and times give equal bytes. @throws `RowInvalid` */
+  /**
+   * Encodes a command as the `data` of an entry, which you then propose to the cluster. Equal inputs and times give
+   * equal bytes.
+   * @param options `at`: the time that the handler sees, in ms since 1970. Default: the current time
+   * @throws `RowInvalid` if the input does not match the command's codec
+   */
   encode<N extends keyof C & string>(name: N, input: InputOf<C[N]>, options?: { readonly at?: number }): Uint8Array;
   /**
-   * The commands that put this node's limits and `streamsAsState` into the log, so that they apply on every node from
-   * the same entry on; none if the log has them. Then come commands with the events that this node still has from
-   * before their streams became state. Propose each, and wait until this node has applied it before you take the next.
+   * Returns encoded commands that write this node's limits and `streamsAsState` to the log, so that all nodes apply
+   * them from the same entry on; there are none if the log already has these settings. They are followed by commands
+   * with the events that this node still has from before their streams became state. Propose each command, and wait
+   * until this node has applied it before you take the next.
    */
   setupEntries(options?: { readonly at?: number }): Iterable<Uint8Array>;
   /**
@@ -114,7 +123,8 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * with markers and live queries of the store continue, and its `lineage` becomes that of the snapshot. Projections
    * that the snapshot lacks, or has in another version, are built from its rows. No entry can be applied meanwhile.
    * @throws (rejects) `Damaged`; `FormatUnknown`, also if the snapshot is not one of a state machine;
-   *   `SchemaIncompatible`; `ProjectionStale` for one that follows the log; `OptionInvalid` during another restore
+   *   `SchemaIncompatible`; `ProjectionStale` if such a projection is built from the log instead of from rows;
+   *   `OptionInvalid` during another restore
    */
   restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void>;
   /** The offset of an index's batch, or of the last batch before it if there is a gap. @throws `OffsetCompacted` */

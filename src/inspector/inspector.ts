@@ -19,13 +19,13 @@ export interface InspectorOptions<S extends Tables> {
   readonly title?: string;
   /** Shows a button that undoes a batch. Default: false, so that the page only reads. */
   readonly allowUndo?: boolean;
-  /** Who uses the page: the `actor` in the `meta` of what is undone there. */
+  /** Returns the name of a request's user, which is recorded as `meta.actor` when that user undoes a batch. */
   readonly actor?: (request: IncomingMessage) => string | undefined;
-  /** Queries of the program by name, such as those of its live queries. The page shows their results at any moment. */
+  /** Queries to show, by name, such as your live queries. The page can show their results at any point in history. */
   readonly queries?: Readonly<Record<string, (view: View<S>) => unknown>>;
   /** Projections that follow the store, from `project`, by name. The page shows their progress and parked batches. */
   readonly projections?: Readonly<Record<string, Pick<ProjectedStore<Tables>, 'head' | 'lag' | 'failure' | 'parked'>>>;
-  /** Answers the statements of the SQL tab. `memoir studio` passes it; without it, the tab points to that command. */
+  /** Runs the statements of the SQL tab. `memoir studio` sets it; without it, the tab refers to that command. */
   readonly sql?: SqlRunner;
 }
 
@@ -35,11 +35,11 @@ export type InspectorHandler = (request: IncomingMessage, response: ServerRespon
 const OPTIONS = ['title', 'allowUndo', 'actor', 'queries', 'projections', 'sql'];
 
 /**
- * Creates a web page that shows a store: its tables and their history at any moment, the log, and who reads it. Mount
- * it behind your program's authentication, because anyone who can open the page can read everything. To look at a store
- * on your own machine, pass the handler to {@link serveInspector}.
+ * Creates a web page that shows a store: its tables at any point in their history, the log, and the log's readers.
+ * Mount it behind your program's authentication, because anyone who can open the page can read everything. To look at a
+ * store on your own machine, pass the handler to {@link serveInspector}.
  *
- * A long search lets the program continue every few milliseconds.
+ * A long search yields to the event loop every few milliseconds.
  *
  * @param store any store, also a read-only one
  * @param options what else the page shows and allows; see {@link InspectorOptions}

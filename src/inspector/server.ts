@@ -22,7 +22,7 @@ export interface InspectorServer extends AsyncDisposable {
 const HOSTS = /^(127\.0\.0\.1|localhost)(:\d+)?$/i;
 
 /**
- * Serves an inspector on 127.0.0.1, to those who have the URL with its token.
+ * Starts an HTTP server for an inspector on 127.0.0.1. Access requires the token in the returned URL.
  *
  * @param handler the result of `inspector`
  * @param options the port; see {@link InspectorServerOptions}

@@ -1,13 +1,13 @@
-/** The result of a statement. */
+/** The result of an SQL statement. */
 export interface SqlResult {
-  /** The names of the columns. They differ from each other. */
+  /** The names of the columns, which must be unique. */
   readonly columns: readonly string[];
   /** Each row has a value for each column. The inspector reads only the first rows, while the view is open. */
   readonly rows: Iterable<readonly unknown[]>;
 }
 
 /**
- * Answers a statement from a view of the store. The page shows the message of an error that it throws. The parser is
- * large, so it is a part of the command line and not of the library.
+ * Runs an SQL statement on a view of the store. If it throws, the page shows the error's message. The library has no
+ * SQL parser; the command line provides one.
  */
 export type SqlRunner = (text: string, view: object) => SqlResult | Promise<SqlResult>;

@@ -10,9 +10,9 @@ export type RowTest = (row: Row) => boolean;
 
 /** Options of `parseWhere`. */
 export interface WhereOptions {
-  /** The names of the table's fields, to refuse others. Default: any name; a row without the field has no value. */
+  /** The fields that the condition may name. By default, any name is accepted, and a row may lack the field. */
   readonly fields?: readonly string[];
-  /** Reads a time, in milliseconds since 1970; NaN for other text. Default: `Date.parse`. */
+  /** Parses a time to milliseconds since 1970, and returns NaN if the text is not a time. Default: `Date.parse`. */
   readonly timeOf?: (text: string) => number;
 }
 
@@ -28,9 +28,9 @@ const TOKEN = /\s*(?:'((?:[^']|'')*)'|"((?:[^"]|"")*)"|(!=|<=|>=|[=<>()])|([^\s=
  * Parses a condition on rows that a person has typed, such as `queue = mail and (priority >= 5 or not done = true)`.
  * The inspector and the command line use it as their filter. The text is never run as code.
  *
- * A comparison is a field, one of `= != < <= > >= contains`, and a value, which is read as the type that the row has.
- * There is also `is null`, `is missing` and `is not …`. Text with spaces is in quotes, and `address.city` is a field
- * within an object.
+ * A comparison is a field, one of `= != < <= > >= contains`, and a value, which is parsed as the type that the field
+ * has in the row. There is also `is null`, `is missing` and `is not …`. Text with spaces is in quotes, and
+ * `address.city` is a field within an object.
  *
  * @param text the condition
  * @param options the known fields, and how to read times; see {@link WhereOptions}

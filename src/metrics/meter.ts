@@ -3,7 +3,7 @@ import { HISTOGRAMS, NUMBERS, type NumberMetric } from './definitions.js';
 import type { NamedStore } from './named-store.js';
 import type { Labels } from './sample.js';
 
-/** What a callback of OpenTelemetry reports values with. */
+/** The part of OpenTelemetry's `BatchObservableResult` that memoir uses to report values. */
 export interface BatchObserver {
   observe(instrument: never, value: number, attributes?: Labels): void;
 }

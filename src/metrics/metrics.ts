@@ -10,10 +10,10 @@ export interface StoreMetrics {
   /** The present values in the text format of Prometheus. It costs as much as `store.stats()`. */
   text(): string;
   /**
-   * Gives the same metrics to OpenTelemetry, which reads them whenever it exports.
+   * Registers the same metrics with OpenTelemetry, which reads them whenever it exports.
    *
    * @param meter from `metrics.getMeter('memoir')` of `@opentelemetry/api`, after the program has set up its SDK
-   * @returns a function that stops it; the next export then sets all series but the counters to 0
+   * @returns a function that stops the reporting; the next export then sets all series but the counters to 0
    */
   addTo(meter: Meter): () => void;
 }
@@ -23,7 +23,7 @@ export interface StoreMetrics {
  * lag of subscribers.
  *
  * @param stores a store, or several by name; the name is the label `store`, and `default` for a single one
- * @throws `OptionInvalid` if it is neither
+ * @throws `OptionInvalid` if `stores` is neither a store nor an object of stores
  *
  * @example
  * ```ts

@@ -1,17 +1,20 @@
 import { toHex } from '../codecs/bytes/hex.js';
 import { sha256 } from '../codecs/bytes/sha256.js';
 
-/** Who is logged in: plain data with an id. Commands and access rules get all of it. */
+/** The logged-in user: plain data with an `id` and any other fields. Commands and access rules get the whole object. */
 export interface User {
   readonly id: string | number;
 }
 
-/** What a handler is told about the call of its command. It is the same on the client and on the server. */
+/** Identifies a call of a command and its user. A handler gets the same values on the client and on the server. */
 export interface Caller<U extends User = User> {
   readonly user: U;
   /** The id that the caller gave the command, or `<client>:<sequence>`. */
   readonly id: string;
-  /** Returns another UUID at each call. They follow from the user and `id`, so each run of a command gets the same. */
+  /**
+   * Returns a new UUID on each call. The UUIDs are derived from the user and `id`, so the client and the server
+   * generate the same ones.
+   */
   readonly newId: () => string;
 }
 

@@ -11,12 +11,12 @@ import type { Codec } from '../codecs/values/codec.js';
 /** What a store knows about earlier releases of a table. */
 export type TableHistory = ReturnType<NonNullable<TableDefinition['history']>>;
 
-/** What a client says about one of its tables. */
+/** A client's definition of one table, as sent in the `definitions` of a request. */
 export interface WireTable {
   readonly digest: string;
-  /** The former names that the client knows. */
+  /** The former names of the table that the client knows. */
   readonly aliases?: readonly string[] | undefined;
-  /** The version that a server has reported to this client first. */
+  /** The version of the table that a server first reported to this client. */
   readonly version?: number | undefined;
   /** The JSON of the primary key, the references and the shape of the rows. */
   readonly description?: string | undefined;

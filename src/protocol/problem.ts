@@ -1,4 +1,4 @@
-/** Why a server has refused a request, where the code alone does not say it. */
+/** Why a server refused a request. It is more specific than the `code` of the `Problem`. */
 export type ProblemReason =
   | 'RequestInvalid'
   | 'NotFound'
@@ -21,21 +21,22 @@ export type ProblemReason =
   | 'ReadOnly'
   | 'NotWriter';
 
-/** The body of every answer that reports an error: problem details as in RFC 9457, with memoir's members. */
+/** The body of every error response: problem details as in RFC 9457, with additional members. */
 export interface Problem {
-  /** The phrase of the status. There is no `type`, which means `about:blank`. */
+  /** The HTTP reason phrase, such as `Not Found`. The member `type` is omitted, which means `about:blank`. */
   readonly title: string;
+  /** The HTTP status code. */
   readonly status: number;
   /** An `ErrorCode`, the code of a `Rejection`, or `CommandFailed`. */
   readonly code: string;
   readonly reason?: ProblemReason;
-  /** What happened and what to do, for people. */
+  /** A human-readable explanation of what happened and what to do. */
   readonly detail?: string;
   /** The field at fault, for example `commands.2.name`. */
   readonly path?: string;
   /** The name and the value of the limit that was exceeded. */
   readonly limit?: { readonly name: string; readonly value: number };
-  /** The seconds after which the request can be repeated. */
+  /** How long to wait before retrying the request, in seconds. */
   readonly retryAfter?: number;
   /** The address of the process that accepts commands. */
   readonly writer?: string;

@@ -6,69 +6,82 @@ import type { Problem } from './problem.js';
 /** A stream has at least one message in this time. A client that hears nothing for much longer should reconnect. */
 export const HEARTBEAT_MS = 15_000;
 
-/** The body of `POST sync`. The answer is a stream with one `SyncMessage` on each line. */
+/** The body of `POST sync`. The response is a stream with one `SyncMessage` on each line. */
 export interface SyncRequest {
-  /** Messages refer to them by their index. */
+  /** The queries to subscribe to. Messages identify a subscription by its index in this list. */
   readonly subscriptions: readonly QueryData[];
-  /** What the client holds. The first update is then a `delta`, if the server can still tell the difference. */
+  /**
+   * Resumes an earlier stream. If the server can still compute what has changed since then, the first update is a
+   * `delta` instead of a whole `state`.
+   */
   readonly resume?: SyncResume;
-  /** The queues of commands for which updates report `applied`. */
+  /** The ids of the command queues (`client` in `CommandsRequest`) whose progress updates report in `applied`. */
   readonly clients?: readonly string[];
-  /** The id of the user whose data the client holds. If another one is logged in, the answer is 409. */
+  /** The id of the user whose data the client holds. If a different user is logged in, the response is 409. */
   readonly user?: string | number;
-  /** The client's tables by name. Queries and answers then have the client's names. */
+  /** The client's table definitions, by name. Queries and responses then use the client's names. */
   readonly definitions?: Readonly<Record<string, WireTable>>;
 }
 
-/** All three belong to one stream: the one whose update the client has applied last. */
+/** Where to resume syncing. All members must come from the same stream: that of the last update the client applied. */
 export interface SyncResume {
-  /** From the first update of that stream. */
+  /** The `start.owner` of the stream's first update. */
   readonly owner: string;
-  /** From its last update or heartbeat. */
+  /** The `token` of the stream's last update or heartbeat. */
   readonly token: string;
   readonly subscriptions: readonly QueryData[];
 }
 
-/** Pass each parsed line to `fromWire`. Ignore messages of other types. */
+/**
+ * One line of a sync stream, as JSON. Values that JSON lacks are objects with one property: `$date`, `$bigint`,
+ * `$bytes` or `$number`. Ignore messages with an unknown `type`.
+ */
 export type SyncMessage = SyncUpdate | SyncHeartbeat | SyncError;
 
 /** The effect of one or more whole batches, to be applied atomically. Members that would be empty are left out. */
 export interface SyncUpdate {
-  /** A `state` replaces all rows that the client holds. It is only ever the first update of a stream. */
+  /** A `state` replaces all rows that the client holds, and can only be the first update. A `delta` changes them. */
   readonly type: 'state' | 'delta';
   readonly position: Position;
   readonly token: string;
-  /** Only in the first update of a stream, which completes all its subscriptions. */
+  /** Present only in the first update of a stream, which has the initial data of all subscriptions. */
   readonly start?: SyncStart;
   /** New and changed rows by table: whole rows, whatever `select` says, but without hidden fields. */
   readonly put?: Readonly<Record<string, readonly Readonly<Record<string, unknown>>[]>>;
-  /** The rows to drop by table, each as the list of the values of its primary key, also if that has one field. */
+  /** The primary keys of the rows to delete, by table. Each key is an array, even if it has only one field. */
   readonly delete?: Readonly<Record<string, readonly (readonly unknown[])[]>>;
-  /** Whole results by subscription: all in the first update, and later those that have changed. */
+  /**
+   * The results of the subscriptions that are served as `result`, by index. The first update has all of them, and later
+   * updates have those that changed.
+   */
   readonly results?: Readonly<Record<number, unknown>>;
   /**
-   * For each of the request's `clients`, the highest sequence that this state includes, or 0: all in the first update,
-   * and later those that have changed. A change causes an update even if no row of the client has changed.
+   * For each of the request's `clients`, the highest command sequence that this state includes, or 0. The first update
+   * has all of them, and later updates have those that changed, even if none of the client's rows changed.
    */
   readonly applied?: Readonly<Record<string, number>>;
 }
 
-/** What holds for a whole stream. */
+/** Information about a whole sync stream, sent with its first update. */
 export interface SyncStart {
-  /** The part of the token that names the user. It is sent only once, so that users can share all later updates. */
+  /**
+   * The part of the resume token that identifies the user. It is sent only once, so that the server can send the same
+   * later updates to several users.
+   */
   readonly owner: string;
   /**
-   * For each subscription, `rows` if the client runs the query on the rows that it holds, or `result` if it comes in
-   * `results`: it has groups, measures or a negated `$has`. `failed` follows an error message.
+   * How each subscription is served. `rows`: the client receives rows and runs the query itself. `result`: the server
+   * sends the result in `results`, because the query has groups, measures or a negated `$has`. `failed`: an earlier
+   * error message has ended the subscription.
    */
   readonly served: readonly ('rows' | 'result' | 'failed')[];
-  /** The fields that rows lack, by table. Tables without hidden fields are left out. */
+  /** The fields that the access rules hide, by table. Tables without hidden fields are left out. */
   readonly hidden: Readonly<Record<string, readonly string[]>>;
   /** Only if the request has `definitions`: the version of each of those tables that is served. */
   readonly versions?: Readonly<Record<string, number>> | undefined;
 }
 
-/** Nothing has changed for the client up to this position. */
+/** Tells the client that none of its data has changed up to `position`. */
 export interface SyncHeartbeat {
   readonly type: 'heartbeat';
   readonly position: Position;
@@ -76,8 +89,9 @@ export interface SyncHeartbeat {
 }
 
 /**
- * With `subscription`, that one has ended and the others go on; the next update deletes the rows that only it needed.
- * Without, this is the last message of the stream. Unless the status is 401, the client can resume.
+ * An error in a sync stream. If `subscription` is set, only that subscription has ended, and the next update deletes
+ * the rows that no other subscription needs. Otherwise this is the last message of the stream, and the client can
+ * resume unless the status is 401.
  */
 export interface SyncError {
   readonly type: 'error';

@@ -1,4 +1,4 @@
-/** A value in the data form of a query. What JSON lacks is an object with one property, as in memoir's JSON codec. */
+/** A value in `QueryData`. Values that JSON lacks are objects with one property, as in memoir's JSON codec. */
 export type ValueData =
   | string
   | number
@@ -10,15 +10,17 @@ export type ValueData =
   | { readonly $number: string }
   | { readonly $param: string };
 
-/** A condition, or a part of one, in the data form of a query. */
+/** A condition, or a part of a condition, in `QueryData`. */
 export type ConditionData = ValueData | readonly ConditionData[] | { readonly [name: string]: ConditionData };
 
-/** The options of a query or of its related rows, in the data form. */
+/** The options of a query, or of its related rows in `with`, as plain data. */
 export interface SelectionData {
   readonly where?: ConditionData;
   readonly select?: readonly string[];
   readonly with?: Readonly<Record<string, true | SelectionData>>;
-  /** Several named keys are a list with one in each item, because their order is that of the groups. */
+  /**
+   * The keys to group by. Several named keys are a list with one key per item, because their order sorts the groups.
+   */
   readonly groupBy?: readonly (string | Readonly<Record<string, string>>)[] | Readonly<Record<string, string>>;
   readonly measures?: Readonly<Record<string, 'count' | Readonly<Record<string, string>>>>;
   readonly having?: ConditionData;

@@ -22,14 +22,14 @@ export interface QueryTemplate<P, A = unknown, V = object> extends Pick<Query, '
 
 /** Options of `parse`. */
 export interface ParseOptions extends QueryLimits {
-  /** The values of the parameters, as they are or in the data form. */
+  /** The values of the query's parameters, by name: either ordinary values or their JSON form, `ValueData`. */
   readonly params?: Readonly<Record<string, unknown>>;
 }
 
-/** A condition on the rows of the table `N`, for conditions that are built apart from a query. */
+/** The type of a `where` condition on the table `N`. Use it to declare a condition separately from a query. */
 export type Where<S extends Tables, N extends keyof S, X = unknown> = Condition<Definitions<S, X>, N>;
 
-/** The result of a query, or of the queries of a template. */
+/** The result type of a query or a query template, as in `ResultOf<typeof query>`. */
 export type ResultOf<Q> = Q extends Query<infer A, never> | QueryTemplate<never, infer A, never> ? A : never;
 
 interface Definitions<S extends Tables, X> {
@@ -47,7 +47,7 @@ type Built<D extends Database, A, P> = unknown extends P
 /** Builds queries on the tables that `queryOn` was given. */
 export interface QueryBuilder<S extends Tables, X = unknown> {
   /**
-   * Returns a query, or a template if the options have parameters.
+   * Builds a query on the table `from`. If the options contain a `param`, returns a `QueryTemplate` instead.
    * @throws `OptionInvalid` with the reason `QueryInvalid` and the path of the problem
    */
   <N extends keyof S & string, const O = Record<never, never>>(
@@ -55,7 +55,7 @@ export interface QueryBuilder<S extends Tables, X = unknown> {
     options?: Checked<O, NoInfer<Options<Definitions<S, X>, N, O>>>,
   ): Built<Definitions<S, X>, Result<Definitions<S, X>, N, O>, ParamsOf<Findings<O, Options<Definitions<S, X>, N, O>>>>;
   /**
-   * Checks the `data` of a query that come from elsewhere, and returns the query.
+   * Validates the `data` of a query, for example from a request, and returns the query.
    * @throws `OptionInvalid` with the reason `QueryInvalid` or `QueryTooLarge`; `TokenInvalid` for a cursor
    */
   parse(data: unknown, options?: ParseOptions): Query<unknown, Readers<S>>;
@@ -78,10 +78,13 @@ const refuseParam: OnParam = (name, path) => {
 };
 
 /**
- * Returns the function that builds queries on some tables. Their references become relations in both directions.
+ * Returns a query builder for the given tables. Queries can follow each reference between the tables in both
+ * directions: the reference `author` of `posts` leads back as `postsByAuthor`, and also as `posts` if it is the only
+ * reference from `posts` to that table.
  *
- * @param tables the tables by their names in the store; those of projections may be among them
- * @param options `relations`: further relations on stated fields, by table and name
+ * @param tables the tables by their names in the store; they may include the tables of projections
+ * @param options `relations`: additional relations that join tables on fields you name; see {@link StatedRelations}
+ * @throws `DefinitionInvalid` or `OptionInvalid` if a table or a relation is invalid
  *
  * @example
  * ```ts
@@ -176,7 +179,8 @@ function limitsOf(given: QueryLimits): Required<QueryLimits> {
 }
 
 /**
- * A parameter, in the place of a value in a condition, of `limit` or of `after`.
+ * Creates a named placeholder for a value in a condition, for `limit` or for `after`. A query with placeholders is a
+ * `QueryTemplate`: call it with their values to get a query.
  *
  * @example
  * ```ts

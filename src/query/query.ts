@@ -13,22 +13,26 @@ import type { QueryData } from './query-data.js';
 /** One page of the result of a query. The last page has no `next`. */
 export interface QueryPage<A> {
   readonly rows: A;
-  /** The cursor for `page`, or for the option `after` of a query with the same order. */
+  /** The cursor of the next page. Pass it to `page`, or as the option `after` of a query with the same order. */
   readonly next?: string;
 }
 
-/** A function of a view or a transaction `V` that is also data. */
+/** A query: call it with a view or a transaction `V` to get its result. It can also be serialized as JSON. */
 export interface Query<A = unknown, V = object> {
   /** Runs the query. @throws `FilterRefused` in a strict store that lacks an index for it */
   (view: V): A;
-  /** The query as plain data, which `parse` turns into a query again. `JSON.stringify(query)` gives them too. */
+  /** The query as plain data, which `parse` turns into a query again. `JSON.stringify(query)` serializes this data. */
   readonly data: QueryData;
-  /** Equal for queries with equal data, whatever the order of their properties. */
+  /** A cache key: it is equal for queries with equal `data`, whatever the order of their properties. */
   readonly key: string;
   toJSON(): QueryData;
-  /** Returns the plan for a view as text, with the indexes that are missing. It reads no rows. */
+  /** Returns the query plan as text, including any indexes that are missing. It reads no rows. */
   explain(view: V): string;
-  /** Returns `limit` rows after a cursor, and the cursor of the next page. @throws `TokenInvalid` */
+  /**
+   * Returns up to `limit` rows, and the cursor of the next page.
+   * @param after the `next` of the previous page; omit it for the first page
+   * @throws `TokenInvalid` for an invalid cursor; `OptionInvalid` unless the query has a `limit` of at least 1
+   */
   page(view: V, after?: string): QueryPage<A>;
 }
 

@@ -7,13 +7,13 @@ import type { AnswerOf, InputOf } from '../entries/commands.js';
 /** What `useCommand` returns. */
 export interface CommandState<I extends readonly unknown[], A> {
   /**
-   * Runs the command, and stays the same function from render to render. You may ignore its promise: a failure is in
-   * `error`, and is an unhandled rejection only if the component is gone by then.
+   * Runs the command. The function is stable across renders. You may ignore its promise: a failure is reported in
+   * `error`, and causes an unhandled rejection only if the component has unmounted by then.
    */
   readonly run: (...input: I) => Promise<A>;
   /** True while a call waits for the server, or for the log of a durable store. */
   readonly isPending: boolean;
-  /** Why a call has failed, until the next call. */
+  /** The error of a failed call. The next call clears it. */
   readonly error: Error | undefined;
 }
 
@@ -25,7 +25,8 @@ interface Target {
 }
 
 /**
- * Returns a function that runs a command of a client, or a transaction on a local store, and the state of its calls.
+ * Runs a command of a client, or a transaction on a local store, from a component. Returns `{ run, isPending, error }`:
+ * `run` starts a call, and the other two report the state of the calls.
  *
  * @example
  * ```ts

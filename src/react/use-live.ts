@@ -11,13 +11,13 @@ import { handOver, suspendOn } from './suspended-queries.js';
 export interface UseLiveOptions<A> {
   /** Suspends the component while the query is loading, unless there is an `initial` value. Default: false. */
   readonly suspend?: boolean;
-  /** The value on the server, during hydration, and while the query is loading. */
+  /** The value to return during server-side rendering, during hydration, and while the query is loading. */
   readonly initial?: A | undefined;
 }
 
 /**
- * Returns the result of a query on a client or a local store, and renders the component again when it changes. Rows
- * that have not changed stay the same objects. A query of `memoir/query` may be recreated on each render.
+ * Subscribes to a query on a client or a local store. Returns `{ value, isLoading }`, and re-renders the component when
+ * the result changes. Unchanged rows keep their identity. A query of `memoir/query` may be recreated on each render.
  *
  * @throws the error of the query, for an error boundary
  *

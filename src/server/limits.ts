@@ -1,28 +1,37 @@
 import { MemoirError } from '../entries/index.js';
 
-/** The limits of a server. Each is a whole number, or `Infinity` for none. Those per user hold in each process. */
+/**
+ * The limits of a server. Each is a whole number, or `Infinity` for no limit. Each process counts the per-user limits
+ * separately.
+ */
 export interface ServerLimits {
-  /** The bytes in the body of a request. Default: 1 MiB. */
+  /** The maximum size of a request body, in bytes. Default: 1 MiB. */
   readonly bodyBytes: number;
-  /** How deeply the JSON of a request is nested. Default: 64. */
+  /** The maximum nesting depth of the JSON in a request. Default: 64. */
   readonly bodyDepth: number;
-  /** The commands in one request. Default: 256. */
+  /** The maximum number of commands in one request. Default: 256. */
   readonly commandsPerRequest: number;
-  /** The streams and unanswered requests of one user. Default: 100. */
+  /** The maximum number of open streams and unanswered requests per user. Default: 100. */
   readonly connectionsPerUser: number;
-  /** The requests of one user in a second, on average. Five times as many may come at once. Default: 200. */
+  /** The maximum average number of requests per user and second. A burst may be five times as large. Default: 200. */
   readonly requestsPerSecond: number;
-  /** The same for commands. Default: 1,000. */
+  /** The maximum average number of commands per user and second. A burst may be five times as large. Default: 1,000. */
   readonly commandsPerSecond: number;
-  /** The subscriptions of one sync stream. Default: 100. */
+  /** The maximum number of subscriptions in one sync stream. Default: 100. */
   readonly subscriptionsPerConnection: number;
-  /** The rows in a result with their related rows, or the changes in a history. Default: 50,000. */
+  /** The maximum number of rows in a result, including related rows, or of changes in a history. Default: 50,000. */
   readonly rowsPerQuery: number;
-  /** The rows that a query reads, of those that the user may see; for a subscription, per batch. Default: 250,000. */
+  /**
+   * The maximum number of rows that a query may read, counting only those that the user may see. For a subscription,
+   * the limit applies per batch. Default: 250,000.
+   */
   readonly workPerQuery: number;
-  /** The milliseconds for which a query runs; for a subscription, per batch. Default: 1,000. */
+  /** The maximum run time of a query, in ms. For a subscription, the limit applies per batch. Default: 1,000. */
   readonly msPerQuery: number;
-  /** The bytes of updates that wait for a client which does not read them. Default: 1 MiB. */
+  /**
+   * The maximum size of the updates buffered for a slow client, in bytes. Beyond it, the server ends the client's
+   * stream. Default: 1 MiB.
+   */
   readonly bytesWaitingPerConnection: number;
 }
 

@@ -4,10 +4,10 @@ import type { User } from '../protocol/caller.js';
 import type { RequestHead } from './http/exchange.js';
 import { ProblemError } from './http/problems.js';
 
-/** Who has sent a request. */
+/** The result of `authenticate`: the user who sent a request. */
 export interface Login<U extends User = User> {
   readonly user: U;
-  /** When the login ends, as a Date or in milliseconds since 1970. Its streams end then. Default: never. */
+  /** When the login expires, as a Date or in ms since 1970. The server ends its open streams then. Default: never. */
   readonly expires?: Date | number | undefined;
 }
 

@@ -8,20 +8,20 @@ import type { Authenticate } from './login.js';
 
 /** How long a store remembers which commands have run, in milliseconds. */
 export interface CommandRetention {
-  /** The queue of a client, from its newest command on. Default: 30 days. */
+  /** How long the queue of a client is remembered after its newest command, in ms. Default: 30 days. */
   readonly sessionMs: number;
-  /** The outcome of a command with an id. Default: 24 hours. */
+  /** How long the outcome of a command that was sent with an `id` is remembered, in ms. Default: 24 hours. */
   readonly idMs: number;
 }
 
 /**
- * Appends an entry to the replicated log, and returns what `apply` has answered for it, with all its members. It is
- * called again before earlier calls have ended.
+ * Appends an entry to the replicated log, and returns the complete answer that the state machine's `apply` gave for the
+ * entry. The server calls this function concurrently, without waiting for earlier calls.
  */
 export type Propose = (data: Uint8Array) => Answer<unknown> | PromiseLike<Answer<unknown>>;
 
 /**
- * Returns the URL of the handler that accepts commands; undefined if there is none now.
+ * Returns the URL of the server to forward commands to, or undefined if no server accepts commands at the moment.
  *
  * @param address the `address` of the writer of a shared log, if that is known
  */
@@ -34,27 +34,36 @@ export interface ServeOptions<
   U extends User = User,
   X = unknown,
 > extends AccessOptions<S, E, U, X> {
+  /** Identifies the user of a request. If it finds no user, the response is 401. */
   readonly authenticate: Authenticate<U>;
-  /** What clients can do, as defined with `commandOn`. The store needs the `sessionTables` for them. */
+  /** The commands that clients can run, by name, defined with `commandOn`. The store must have the `sessionTables`. */
   readonly commands?: Commands<S, E>;
-  /** How a state machine gets commands into its log. Without it, the machine is read-only. */
+  /** Only for a state machine: appends a command to its replicated log. Without it, the machine is served read-only. */
   readonly propose?: Propose;
-  /** Where a store that cannot write passes commands on to, with their cookies and other headers. */
+  /** Tells a process that cannot write where to forward commands. Cookies and other headers are forwarded too. */
   readonly forward?: Forward;
-  /** Members of the OpenAPI document, such as `info`, `security` and `components.securitySchemes`. */
+  /** Members to add to the generated `openapi.json`, such as `info`, `security` and `components.securitySchemes`. */
   readonly openApi?: Readonly<Record<string, unknown>>;
   /**
-   * Signs the tokens with which clients resume: at least 32 random characters, the same in all processes. Without it,
-   * a client gets its whole state again from another process, and after a restart.
+   * The key that signs the tokens with which clients resume syncing: at least 32 random characters, the same in all
+   * processes. Default: a random key, so a client downloads all its data again when it reaches another process or the
+   * server has restarted.
    */
   readonly secret?: string | undefined;
+  /** Limits on requests, queries and connections. Those that you omit keep their defaults. */
   readonly limits?: Partial<ServerLimits>;
+  /** How long the store remembers which commands have run, so that a retry does not run them again. */
   readonly retention?: Partial<CommandRetention>;
-  /** The origins of other sites whose pages may send requests, with cookies: `['https://app.example.org']`. */
+  /** Other origins whose pages may send requests with cookies (CORS), such as `['https://app.example.org']`. */
   readonly origins?: readonly string[];
-  /** The path that all requests begin with, such as `/api`, unless the host removes it as Express does. */
+  /** The path at which the handler is mounted, such as `/api`. Omit it if the framework strips it, as Express does. */
   readonly prefix?: string;
-  /** Gets the errors of which a client learns only the code, but for refused writes. Default: `console.error`. */
+  /**
+   * Called with unexpected errors, whose details are not sent to the client: those behind a response with status 500,
+   * and those that a command handler or `propose` throws. It is not called for a `Rejection`, or for a write that fails
+   * with `Conflict`, `RowNotFound`, `UniqueViolation` or a violated reference. With a state machine, no `MemoirError`
+   * of a handler is reported. Default: `console.error`.
+   */
   readonly onError?: (error: unknown) => void;
 }
 

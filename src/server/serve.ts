@@ -14,18 +14,21 @@ import { UserLimits } from './user-limits.js';
 
 /** Answers HTTP requests for a store. */
 export interface ServerHandler {
-  /** Never rejects. @param source anything of the host that `authenticate` needs */
+  /**
+   * Answers a request. The promise never rejects: errors become error responses.
+   * @param source passed on to `authenticate`, for example the request object of your framework
+   */
   (request: Request, source?: unknown): Promise<Response>;
   /** Ends all streams, and answers later requests with 503. The store stays open. */
   close(): void;
 }
 
 /**
- * Makes a store available over HTTP. The handler fits every host that has `Request` and `Response`; for node:http and
- * Express, pass it to `nodeHandler` of `memoir/server/node`.
+ * Makes a store available over HTTP. The returned handler works in any runtime or framework that uses the standard
+ * `Request` and `Response`; for node:http and Express, pass it to `nodeHandler` of `memoir/server/node`.
  *
  * @param served any store, a replica, or a state machine
- * @throws `DefinitionInvalid`
+ * @throws `DefinitionInvalid` if an option is invalid, or if the store lacks the `sessionTables` that `commands` need
  *
  * @example
  * ```ts

@@ -4,10 +4,10 @@ import { findDifference } from './difference.js';
 /** The expected error: a part of its message, a pattern that the message matches, or a predicate of the error. */
 export type Thrown = string | RegExp | ((error: unknown) => boolean);
 
-/** Starts an example with the past events of the decider. */
+/** The result of `specificationOf`: starts a test case with the past events of the decider. */
 export type Given<S, C, F extends AnyFact> = (events: readonly F[]) => GivenEvents<S, C, F>;
 
-/** An example with its past events; `when` runs a command. */
+/** A test case with its past events. Call `when` to run a command. */
 export interface GivenEvents<S, C, F extends AnyFact> {
   when(command: C): Outcome<S, F>;
 }
@@ -16,18 +16,21 @@ export interface GivenEvents<S, C, F extends AnyFact> {
 export interface Outcome<S, F extends AnyFact> {
   /** The command emits exactly these events, in this order. */
   then(events: F | readonly F[]): Outcome<S, F>;
+  /** The command emits no events. */
   thenNothing(): Outcome<S, F>;
-  /** The state after all events, past and new. */
+  /** The state after all events, past and new, equals this state. */
   thenState(state: S): Outcome<S, F>;
+  /** The command throws an error, which must match `expected` if that is given. */
   thenThrows(expected?: Thrown): void;
 }
 
 /**
  * Tests a decider by examples: given past events, when a command runs, then these events follow. It needs no store and
- * no test runner: failed assertions throw. Clocks, random numbers and promises throw `ImpureFold`.
+ * no test runner: failed assertions throw. A decider that uses a clock, random numbers or promises fails with
+ * `ImpureFold`.
  *
  * @param by the decider
- * @returns `given`, which starts an example
+ * @returns `given`, which starts a test case
  *
  * @example
  * ```ts

@@ -6,12 +6,13 @@ import { MemoirError, type EventSchemas, type NoEvents, type Tables } from '../e
 import { FsmChecks, type CommandLog, type AnyFsm } from './fsm-checks.js';
 import type { OtherProcess } from './other-process.js';
 
+/** Options of `fsmContract`. */
 export interface FsmContractOptions<S extends Tables, C extends Commands<S, E>, E extends EventSchemas = NoEvents> {
   /** Creates a new, empty machine. Machines must not share anything. */
   readonly create: () => Fsm<S, C, E>;
   /** Arbitraries of fast-check for the inputs, by command. Commands without one are not tested. */
   readonly commands: { readonly [N in keyof C]?: Arbitrary<InputOf<C[N]>> };
-  /** Logs per check. Default: 50. */
+  /** The number of random logs that each check tries. Default: 50. */
   readonly runs?: number;
   /** Maximum entries per log. Default: 30. */
   readonly entriesMax?: number;
@@ -23,6 +24,7 @@ export interface FsmContractOptions<S extends Tables, C extends Commands<S, E>, 
   readonly otherProcess?: OtherProcess;
 }
 
+/** One test of `fsmContract` or `byteLogContract`. Pass its `name` and `run` to your test runner. */
 export interface Check {
   readonly name: string;
   /** Resolves if the property holds. @throws (rejects) an `Error` with the seed, the shrunk log and the difference */

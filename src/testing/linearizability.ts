@@ -41,7 +41,8 @@ const STEPS_MAX = 2_000_000;
  *
  * @param history the operations, in any order
  * @param model their sequential behavior; see {@link SequentialModel}
- * @returns undefined if the history is linearizable; otherwise the longest valid order, and one that does not fit
+ * @returns undefined if the history is linearizable; otherwise the longest valid order, and the operation that does not
+ *   fit
  * @throws `RangeError` for an operation that returns before it is called; an `Error` if the search is undecided after
  *   two million steps: check a shorter history, or add `about` to the model
  *

@@ -1,6 +1,9 @@
 import type { Entry } from '../entries/fsm.js';
 
-/** Where another process, with another time, time zone and language, finds the function that creates the machine. */
+/**
+ * Tells `fsmContract` where to import the function that creates the machine, to replay logs in a process with a
+ * different time, time zone and locale.
+ */
 export interface OtherProcess {
   /** The module that exports the function, as an absolute path or a `file:` URL. */
   readonly module: string | URL;

@@ -2,8 +2,8 @@ import type { MemoirError } from '../../platform/errors.js';
 import type { LogCaps } from '../byte-log.js';
 
 /**
- * What a log needs of a replicated database: numbered blocks, each appended after the one before, and small values by
- * name. Any number of processes use it at the same time.
+ * The database adapter for `sharedLog`. It stores an append-only sequence of numbered blocks, and small values by name.
+ * Any number of processes may use the database at the same time.
  *
  * An implementation retries by itself what can be repeated safely, on other nodes if one does not answer. It gives up
  * after a time limit of its own and rejects with `LogRefused`. Bytes that are passed in are not modified later.
@@ -20,11 +20,11 @@ export interface BlockStore {
   readonly isLinearizable: boolean;
   /** `all` if the log retains its whole history by default. That needs room, and `transaction` for erasure. */
   readonly history?: 'all';
-  /** Where the database may keep erased values, in words, for the receipt of `erase`. */
+  /** Describes where the database may still hold erased values. `erase` includes these texts in its receipt. */
   readonly notReached?: readonly string[];
 
   /**
-   * Appends a block, if the one before it is the last one.
+   * Appends a block, provided that the last block has the index `index - 1`.
    *
    * @param index 1 for the first block
    * @param previous what the caller knows of the block before; only stores with `matches` have to check it
@@ -79,7 +79,7 @@ export interface BlockStore {
    */
   transaction?<A>(work: (tx: BlockTransaction) => Promise<A>): Promise<A>;
 
-  /** Sets the function that gets problems for which no call rejects. A store passes them to its `onError`. */
+  /** Sets the callback for background errors, which no call rejects with. A store passes them to its `onError`. */
   onWarning?(tell: (warning: MemoirError) => void): void;
 
   close(): Promise<void>;
@@ -95,7 +95,9 @@ export interface BlockTransaction extends Pick<BlockStore, 'append' | 'put' | 'g
   replace(blocks: ReadonlyMap<number, string>): Promise<void>;
 }
 
-/** Tells a block from another one that got the same index after the database had lost it. */
+/**
+ * Identifies a block, to distinguish it from a different block that got the same index after the database lost data.
+ */
 export interface ExpectedBlock {
   /** The first bytes of the block, at most 64. */
   readonly prefix: Uint8Array;
@@ -103,6 +105,7 @@ export interface ExpectedBlock {
   readonly timeline?: string | undefined;
 }
 
+/** The indexes of the first and the last block in a `BlockStore`. */
 export interface BlockRange {
   readonly first: number;
   readonly last: number;

@@ -10,7 +10,7 @@ import { BlockLog } from './block-log.js';
 import type { BlockStore } from './block-store.js';
 import { LogMoved } from './block.js';
 
-/** Which processes write to a shared log. */
+/** Whether one process at a time writes to a shared log, or all processes do. */
 export type Writers = 'one' | 'many';
 
 /** The options that all shared logs have. */
@@ -19,22 +19,28 @@ export interface SharedLogOptions {
   readonly name: string;
   /**
    * `one` (the default): one process writes, and the others follow it. If it closes or fails, another one takes over.
-   * `many`: every process writes. A transaction runs again if another process was first. Use the same value everywhere.
+   * `many`: every process writes. A transaction is retried if another process commits first. Use the same value in all
+   * processes.
    */
   readonly writers?: Writers;
-  /** Where this process receives requests. The other processes can read it while this one is the writer. */
+  /**
+   * The address at which this process receives requests, such as its URL. While this process is the writer, the others
+   * can read the address, for example to forward commands.
+   */
   readonly address?: string;
   /** How long the writer may be silent before another process takes over, in ms. Default: 3000. */
   readonly takeoverMs?: number;
   /** How long a transaction waits for the database before it rejects, in ms. Default: 30,000. */
   readonly timeoutMs?: number;
-  /** How rows are encoded. */
+  /** How rows are encoded. Default: `json`. */
   readonly codec?: ByteCodec;
-  /** How much history the log keeps. */
+  /**
+   * How much history the store keeps in memory and in the log. The store's options `keep` and `retain` take precedence.
+   */
   readonly keep?: Keep;
   /**
-   * How often a snapshot is written. Default: when the log has grown by the size of the last one, and by 1,000 appends
-   * or 8 MiB.
+   * How often a snapshot is written. Default: when the log has grown by the size of the last snapshot, and by at least
+   * 1,000 appends or 8 MiB.
    */
   readonly snapshotEvery?: SnapshotEvery;
 }
@@ -44,7 +50,10 @@ export interface SharedLogPlan extends LogPlan {
   readonly writers: Writers;
   readonly takeoverMs: number;
   readonly timeoutMs: number;
-  /** Opens the log without becoming the writer. @param onError gets problems for which no call rejects */
+  /**
+   * Opens the log without becoming the writer.
+   * @param onError is called with background errors
+   */
   join(onError?: OnError): Promise<BlockLog>;
   follow(onError?: OnError): Promise<FollowedLog>;
 }
@@ -66,7 +75,7 @@ export const SHARED_LOG_OPTIONS = [
 const ADDRESS_LENGTH_MAX = 1000;
 
 /**
- * A log in a replicated database, for any database that a `BlockStore` can be written for.
+ * Defines a shared log in a database of your choice. You supply the adapter, as a `BlockStore`.
  *
  * @param connect connects to the database; called each time the log is opened
  * @throws `OptionInvalid`

@@ -28,6 +28,7 @@ import { HistoryCompactor } from './history-compactor.js';
 import { keyOf, LogKeys, numberOf } from './log-keys.js';
 import { hasPrefix } from './prefix-comparisons.js';
 
+/** The options of `etcdLog` that are specific to etcd. */
 export interface EtcdOptions extends EtcdConnection {
   /** The name of the log: all its keys start with it and a colon. It has letters, digits and `/ - _ .`. */
   readonly name: string;

@@ -10,10 +10,10 @@ export interface EtcdConnection {
   /** The client URLs of the nodes, e.g. `https://10.0.0.1:2379`. If one does not answer, the next is used. */
   readonly endpoints: readonly string[];
   readonly tls?: EtcdTls;
-  /** If etcd has authentication enabled. */
+  /** The user to log in as, with `password`, if etcd has authentication enabled. */
   readonly username?: string;
   readonly password?: string;
-  /** How long a request is repeated before it is given up, in milliseconds; 30,000 by default. */
+  /** How long a failed request is retried, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number;
 }
 

@@ -6,7 +6,7 @@ import { ETCD_OPTIONS, EtcdBlockStore, type EtcdOptions } from './etcd-block-sto
 export type EtcdLogOptions = EtcdOptions & SharedLogOptions;
 
 /**
- * A log in etcd, for a store that several processes share. It needs no package.
+ * A log in etcd, for a store that several processes share. It needs no additional npm package.
  *
  * @param options `endpoints`, the `name` of the log, and further settings; see {@link EtcdLogOptions}
  * @returns the log, for the option `log` of `openStore`

@@ -17,55 +17,65 @@ import { repairFileLog, type LogRepair, type RepairOptions } from './repair/repa
 import { verifyFileLog, type LogReport } from './repair/verify.js';
 import { copyLog } from './backup/copy-log.js';
 
+/** Options of `fileLog`. */
 export interface FileLogOptions {
   /** The folder of the log, created if it does not exist. Only one process can write to it at a time. */
   readonly dir: string;
   /**
-   * When appended bytes are synced to the disk: `always`, before the append resolves; at an interval in milliseconds;
-   * or `never`, which leaves it to the operating system. Unless it is `always`, a crash of the machine can lose the
-   * newest entries.
+   * When appended bytes are synced to the disk: `always` (the default), before the append resolves; `{ everyMs }`, at
+   * that interval; or `never`, which leaves it to the operating system. Unless it is `always`, a crash of the machine
+   * can lose the newest entries.
    */
   readonly fsync?: 'always' | 'never' | { readonly everyMs: number };
   /**
-   * While a program does little else than commit one small transaction after the other to a fast disk, the log writes
-   * them without Node's thread pool, which is faster. If the disk stalls then, so does the event loop. With `false`,
-   * it always uses the pool. No effect on stores with `sync: true`. Default: true.
+   * Lets the log write synchronously, without Node's thread pool, while the program mostly commits small transactions
+   * one after the other to a fast disk. This is faster, but a stalled disk then blocks the event loop. With `false`,
+   * the log always uses the pool. No effect on stores with `sync: true`. Default: true.
    */
   readonly blockingWrites?: boolean;
-  /** The size at which a new file is started; 64 MiB by default. Old entries are removed a whole file at a time. */
+  /**
+   * The size in bytes at which a new log file starts. Old entries are removed a whole file at a time. Default: 64 MiB.
+   */
   readonly segmentBytes?: number;
   /** How rows are encoded; Avro by default. */
   readonly codec?: ByteCodec;
-  /** How much history the log keeps. */
+  /**
+   * How much history the store keeps in memory and in the log. The store's options `keep` and `retain` take precedence.
+   */
   readonly keep?: Keep;
-  /** How often a snapshot is written, in batches or bytes of batches. */
+  /**
+   * How often a snapshot is written, in batches or bytes of batches. Default: when the log has grown by the size of the
+   * last snapshot, and by at least 4 MiB.
+   */
   readonly snapshotEvery?: SnapshotEvery;
   /**
-   * Whether the folder is a copy, while the original may have gone on. A copy gets a new lineage, so that readers which
-   * have seen more of the original learn that the history is another one. Copies of files are detected; disks that were
-   * restored as a whole are not: open them once with `true`. Use `false` for a folder that was moved to another disk.
+   * Whether the folder is a copy of a log that may have been written to since. A copy gets a new lineage, so that
+   * readers which have seen later batches of the original notice that the history differs. By default, copied files are
+   * detected, but a disk that was restored as a whole is not: open it once with `true`. Use `false` for a folder that
+   * was moved to another disk.
    */
   readonly isCopy?: boolean;
   /**
-   * Opens the folder even if another process has it open for writing, for example because that process hangs. It can
-   * then write no more: its pending transactions reject with `OutcomeUnknown`, later ones with `LogRefused`. Nothing
-   * that it has acknowledged is lost.
+   * Opens the folder even if another process has it open for writing, for example because that process hangs. The other
+   * process can then no longer write: its pending transactions reject with `OutcomeUnknown`, and later ones with
+   * `LogRefused`. No acknowledged transaction is lost. Default: false.
    */
   readonly takeOver?: boolean;
   /** Called with the number of bytes after each read, to show the progress of long work. */
   readonly onRead?: (bytes: number) => void;
-  /** Replaces parts of the machine in simulations. */
+  /** Replaces the file system, timers or other parts of the environment, for tests and simulations. */
   readonly host?: Partial<Host>;
 }
 
-/** A log in a folder that is not open yet. */
+/** The result of `fileLog`: a log that is not open yet. Pass it to `openStore`, or use its maintenance methods. */
 export interface FileLogPlan extends LogPlan {
   readonly dir: string;
   /** Opens the log for reading while another process writes it. @throws `Damaged`, `FormatUnknown` */
   follow(): Promise<FollowedLog>;
   /**
-   * Tells quickly what the folder holds, also while another process writes to it. Reads the headers of the files, and
-   * the newest log file. Does not look for damage. @throws `Damaged` if the folder cannot be read
+   * Returns a quick summary of the folder, even while another process writes to it. Reads the headers of the files, and
+   * the newest log file. Does not look for damage.
+   * @throws `Damaged` if the folder cannot be read
    */
   inspect(): Promise<LogSummary>;
   /**
@@ -75,9 +85,10 @@ export interface FileLogPlan extends LogPlan {
    */
   verify(): Promise<LogReport>;
   /**
-   * Keeps the valid range that reaches the newest entry, from the start of the log or from a snapshot, and moves what
-   * it drops to a folder beside. With `latest`, it also corrects the dates of batches that a wrong clock has made. The
-   * log gets a new lineage. @throws `LogLocked`, `OptionInvalid`
+   * Repairs a damaged log. Keeps the entries up to the newest valid one that can be reached from the start of the log
+   * or from a snapshot, and moves the dropped data to a separate folder. With `latest`, it also corrects batches that a
+   * wrong clock has dated too late. The log gets a new lineage.
+   * @throws `LogLocked`, `OptionInvalid`
    */
   repair(options?: RepairOptions): Promise<LogRepair>;
   /**
@@ -105,7 +116,8 @@ const OPTIONS = [
 const SEGMENT_BYTES = 2 ** 26;
 
 /**
- * A log in the files of a folder. This call does not open it yet.
+ * Defines a log that is stored as files in a folder, for the option `log` of `openStore`. This call does not open the
+ * log.
  *
  * @throws `OptionInvalid`
  * @example

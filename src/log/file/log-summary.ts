@@ -19,12 +19,14 @@ import { FORMATS, readSegmentHeader } from './segments/segment-header.js';
 import { Segment } from './segments/segment.js';
 import { HISTORY_NOTE } from '../format/schema-notes.js';
 
-/** What a folder holds, by the names and headers of its files. */
+/** The result of `inspect`: a summary of a log's folder, from the names and headers of its files. */
 export interface LogSummary {
   readonly dir: string;
   /** Empty if the folder has no log. */
   readonly lineage: string;
+  /** The offset of the oldest entry in the log. */
   readonly floor: number;
+  /** The offset of the newest entry in the log. */
   readonly head: number;
   /** Whether the log was closed, and has not changed since. */
   readonly isClean: boolean;
@@ -32,22 +34,23 @@ export interface LogSummary {
   readonly writer?: LogWriter;
   /** Segments, then snapshots, oldest first. */
   readonly files: readonly FileSummary[];
-  /** The size of the index files, if there are any. */
+  /** The size of the index files in bytes, if there are any. */
   readonly indexBytes?: number;
 }
 
-/** The process in the lock of a folder. */
+/** The process that holds the write lock of a log's folder. */
 export interface LogWriter extends Owner {
-  /** Whether it runs; undefined if that cannot be seen from here, as in another container or on another machine. */
+  /** Whether the process is running; undefined if that is unknown, as in another container or on another machine. */
   readonly isRunning?: boolean;
-  /** Counts its heartbeats, one a second. */
+  /** The heartbeat counter of the process, which increases once a second. */
   readonly beat?: number;
 }
 
+/** One segment or snapshot file in a `LogSummary`. */
 export interface FileSummary {
   readonly kind: 'segment' | 'snapshot';
   readonly file: string;
-  /** Its size, without free space for more entries. */
+  /** The size in bytes, not counting space that is reserved for further entries. */
   readonly bytes: number;
   /** The offset of the snapshot, or of the first entry of the segment. */
   readonly offset: number;

@@ -1,6 +1,7 @@
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { NatsOptions } from './nats-client.js';
 
+/** The options of `jetstreamLog` that are specific to JetStream. */
 export interface JetStreamOptions extends NatsOptions {
   /**
    * The name of the log, of letters, digits, `-` and `_`. Its streams are `memoir_<name>_blocks` and

@@ -35,7 +35,7 @@ export interface NatsOptions {
   readonly domain?: string;
   /** The subject under which JetStream's API is imported from another account; `$JS.API` by default. */
   readonly apiPrefix?: string;
-  /** How long a request is repeated before it is given up, in milliseconds; 30,000 by default. */
+  /** How long a failed request is retried, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number;
 }
 

@@ -8,15 +8,18 @@ export interface PostgresPool {
 
 /** How to reach PostgreSQL: by a `connectionString` or by a `pool`. */
 export interface PostgresOptions {
-  /** Such as `postgres://user:password@host/database?sslmode=verify-full`. */
+  /** The connection URL, such as `postgres://user:password@host/database?sslmode=verify-full`. */
   readonly connectionString?: string | undefined;
   /** The program's own pool, which stays open when the store closes. */
   readonly pool?: PostgresPool | undefined;
-  /** The schema of memoir's two tables. Default: the first one of the `search_path`, unless a later one has them. */
+  /**
+   * The schema of memoir's two tables. Default: the schema in the `search_path` that already has the tables, or else
+   * the first schema in it.
+   */
   readonly schema?: string | undefined;
   /** The name of the log: any text of at most 200 characters. All logs of a schema share its tables. */
   readonly name: string;
-  /** How long a call is repeated, in ms. Default: 30,000. */
+  /** How long a failed database call is retried, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number;
 }
 

@@ -6,8 +6,8 @@ import { changesObserver } from './observers.js';
 import type { ResultChanges } from './result-changes.js';
 
 /**
- * For `store.live`: emits what was added, changed, moved and removed in the result of a query. The first emission adds
- * all rows.
+ * Wraps a query so that `store.live` emits the rows that were added, changed, moved and removed, instead of the whole
+ * result. The first emission lists all rows as added.
  *
  * @throws `OptionInvalid` unless it gets a query whose result is a list
  *

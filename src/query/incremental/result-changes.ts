@@ -6,14 +6,14 @@ export interface ResultRow<R> {
   readonly row: R;
 }
 
-/** How a list differs from the one before. `from` is a position in the old list and `to` one in the new, from 0. */
+/** The difference between two consecutive results. `from` is an index in the old list, and `to` in the new list. */
 export interface ResultChanges<R> {
-  /** With the rows as they were. */
+  /** Rows that have left the result, with their previous content. */
   readonly removed: readonly (ResultRow<R> & { readonly from: number })[];
   readonly added: readonly (ResultRow<R> & { readonly to: number })[];
   /** Rows that have left their place in the order. Those that only shift to make room are not listed. */
   readonly moved: readonly (ResultRow<R> & { readonly from: number; readonly to: number })[];
-  /** Rows that are in both lists, with other content. They may have moved too. */
+  /** Rows that are in both lists but whose content has changed. They may have moved too. */
   readonly changed: readonly (ResultRow<R> & { readonly to: number })[];
 }
 
@@ -91,7 +91,8 @@ function align(
 }
 
 /**
- * Returns the list that changes lead to. Rows that have not changed keep their identity.
+ * Applies an emission of `changesOf` to the previous list of rows, and returns the new list. Unchanged rows keep their
+ * identity.
  *
  * @example
  * ```ts

@@ -19,7 +19,7 @@ import type {
 
 declare const valueType: unique symbol;
 
-/** A value that is given later, by name. Its type follows from its place in the query. */
+/** A named placeholder for a value, created by `param`. Its type is inferred from its place in the query. */
 export interface Param<Name extends string = string, T = never> {
   readonly $param: Name;
   /** For type inference only; absent at run time. */
@@ -46,7 +46,7 @@ type ElementCondition<E> = [E] extends [never]
       ? FieldCondition<E>
       : RowCondition<Objects<E>>;
 
-/** The operators on a field. All that are given must hold. */
+/** The operators of a condition on one field. If several are given, all must match. */
 export interface Operators<T> {
   readonly eq?: Given<Single<T>>;
   readonly ne?: Given<Single<T>>;
@@ -59,14 +59,16 @@ export interface Operators<T> {
   readonly startsWith?: Text<Single<T>>;
   readonly endsWith?: Text<Single<T>>;
   readonly contains?: Text<Single<T>>;
-  /** Compares strings in lower case, in the operators beside it and within those. */
+  /** Makes string comparisons case-insensitive, for the other operators of this object and those nested in them. */
   readonly ignoreCase?: Given<boolean>;
-  /** Whether the field is absent. Null is a value. */
+  /** True matches rows that lack the field, and false those that have it. A field that is null is not missing. */
   readonly missing?: Given<boolean>;
   readonly not?: FieldCondition<T>;
-  /** Conditions on the elements of an array. */
+  /** Matches an array if at least one element meets the condition. */
   readonly some?: Element<T>;
+  /** Matches an array if all elements meet the condition. */
   readonly every?: Element<T>;
+  /** Matches an array if no element meets the condition. */
   readonly none?: Element<T>;
 }
 

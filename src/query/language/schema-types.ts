@@ -9,18 +9,22 @@ export type Scalar = KeyPart | Uint8Array;
 export type FieldName<R> = R extends unknown ? keyof R & string : never;
 export type FieldValue<R, F> = R extends unknown ? (F extends keyof R ? R[F] : undefined) : never;
 
-/** A relation on stated fields, for rows that no reference connects. */
+/**
+ * A relation from the table `N` to another table, joined on fields that you name. Use it where there is no reference.
+ */
 export type StatedRelation<S extends Tables, N extends keyof S> = {
   readonly [M in keyof S]: {
     readonly table: M;
-    /** For each field of the own table, the field of the related rows that must be equal. */
+    /** The join condition: maps each field of the table `N` to the field of the related table that must equal it. */
     readonly on: { readonly [F in FieldName<RowOf<S[N]>>]?: FieldName<RowOf<S[M]>> };
-    /** Gives the first related row by primary key, or null, instead of a list. */
+    /**
+     * If true, the relation yields the first related row by primary key, or null, instead of a list. Default: false.
+     */
     readonly one?: boolean;
   };
 }[keyof S];
 
-/** Relations on stated fields, by table and name. */
+/** The option `relations` of `queryOn` and `serve`: additional relations, by table and then by relation name. */
 export type StatedRelations<S extends Tables> = {
   readonly [N in keyof S]?: Readonly<Record<string, StatedRelation<S, N>>>;
 };

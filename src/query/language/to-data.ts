@@ -7,13 +7,13 @@ import { invalidQuery } from './errors.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Limits of a query that arrives as data. A query beyond one is refused before the rest of it is read. */
+/** Size limits for the data that `parse` accepts. Parsing stops with an error as soon as a limit is exceeded. */
 export interface QueryLimits {
   /** How deeply objects and lists may be nested. Default: 24. */
   readonly depthMax?: number;
-  /** The most objects, lists and values. Default: 2,000. */
+  /** The maximum total number of objects, lists and values. Default: 2,000. */
   readonly valuesMax?: number;
-  /** The most characters in all strings and names together. Default: 100,000. */
+  /** The maximum total number of characters in strings and property names. Default: 100,000. */
   readonly charactersMax?: number;
 }
 

@@ -5,7 +5,7 @@ import { toWire } from '../../protocol/wire-values.js';
 // Requests and answers apart from their transport. Creating a `Request` and a `Response` takes longer in Node than a
 // command does, so the adapter for node:http uses these directly.
 
-/** A request without its body. A `Request` is one. */
+/** The method, URL and headers of a request. A standard `Request` satisfies this type. */
 export interface RequestHead {
   readonly method: string;
   readonly url: string;

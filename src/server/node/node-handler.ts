@@ -14,9 +14,9 @@ interface Internals {
 }
 
 /**
- * Adapts the result of `serve` to node:http and Express. A stream is read only as fast as its client takes it.
+ * Adapts the result of `serve` to node:http and Express. Streamed responses respect backpressure from the client.
  *
- * @throws `DefinitionInvalid`
+ * @throws `DefinitionInvalid` if `handler` is not a result of `serve`
  *
  * @example
  * ```ts

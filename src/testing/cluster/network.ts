@@ -1,6 +1,7 @@
 import type { SeededRandom } from './seeded-random.js';
 import type { VirtualTimeScheduler } from './virtual-time-scheduler.js';
 
+/** How unreliable the simulated network is. */
 export interface NetworkFaults {
   /** Percentage of messages that are lost. Default: 3. */
   readonly lost: number;

@@ -9,6 +9,7 @@ import type { BrokenRule } from './node-parts.js';
 import { SeededRandom } from './seeded-random.js';
 import { VirtualTimeScheduler } from './virtual-time-scheduler.js';
 
+/** How often the simulation injects faults into the nodes and the network. */
 export interface ClusterFaults extends NetworkFaults {
   /** Node crashes per minute. A node restarts within a second. Default: 40. */
   readonly crashes: number;
@@ -16,6 +17,7 @@ export interface ClusterFaults extends NetworkFaults {
   readonly partitions: number;
 }
 
+/** Options of `simulateCluster`. */
 export interface ClusterOptions<M extends StateMachine> {
   /** The seed of all random choices: equal seeds give equal runs. */
   readonly seed: number;
@@ -23,8 +25,9 @@ export interface ClusterOptions<M extends StateMachine> {
   readonly create: () => M;
   /** The number of nodes. Default: 3. */
   readonly nodes?: number;
-  /** Entries after which a node takes a snapshot. Default: 20. */
+  /** The number of entries between two snapshots of a node. Default: 20. */
   readonly snapshotEvery?: number;
+  /** The rates of faults. Those that you omit keep their defaults. */
   readonly faults?: Partial<ClusterFaults>;
   /** A rule of Raft that all nodes break on purpose, to test that your checks detect it. */
   readonly broken?: BrokenRule;
@@ -71,6 +74,7 @@ interface Server {
  * ```
  */
 export class SimulatedCluster<M extends StateMachine> {
+  /** The names of the nodes: `n1`, `n2` and so on. */
   readonly names: readonly string[];
   /** All proposals and reads, with their results: the input for `linearizable`. */
   readonly history: Asked[] = [];
@@ -100,6 +104,7 @@ export class SimulatedCluster<M extends StateMachine> {
     this.#scheduleFaults(faults.partitions, () => this.#partitionRandomly());
   }
 
+  /** The virtual time, in ms. */
   get now(): number {
     return this.#scheduler.now;
   }
@@ -191,6 +196,7 @@ export class SimulatedCluster<M extends StateMachine> {
     this.#network.partition(...sides);
   }
 
+  /** Ends the network partition. */
   heal(): void {
     this.#network.heal();
   }
@@ -209,6 +215,7 @@ export class SimulatedCluster<M extends StateMachine> {
     throw this.#failed(`the nodes did not converge within ${SETTLE_MS} ms without faults`);
   }
 
+  /** Stops all nodes. */
   close(): void {
     for (const { node } of this.#servers.values()) node?.stop();
   }

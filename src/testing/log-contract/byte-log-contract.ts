@@ -3,8 +3,9 @@ import { entryChecks } from './entry-checks.js';
 import type { LogPlace, SecondWriter } from './log-check.js';
 import { snapshotChecks } from './snapshot-checks.js';
 
+/** Options of `byteLogContract`. */
 export interface ByteLogContractOptions {
-  /** Prepares a place for a new log. Called for each check. */
+  /** Prepares empty storage for a new log, such as a temporary folder. Called once for each check. */
   readonly create: () => Promise<LogPlace>;
   /**
    * What stops a writer when another process opens the log for writing. `lock`: that open rejects with `LogLocked`,

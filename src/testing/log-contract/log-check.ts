@@ -1,15 +1,15 @@
 import type { ByteLog, WrittenSchema } from '../../entries/log.js';
 
-/** What happens when a log is opened for writing that has a writer. */
+/** How a log handles a second writer: `lock` refuses to open for it, and `fence` refuses the first writer's appends. */
 export type SecondWriter = 'lock' | 'fence';
 
-/** Where a log is stored. */
+/** The storage of one log under test, such as a temporary folder. */
 export interface LogPlace {
-  /** Opens the log for writing: one that has been opened here before, or else an empty one. */
+  /** Opens the log for writing. The first call creates an empty log, and later calls reopen it. */
   open(): Promise<ByteLog>;
   /** Makes the next sync fail after its append has resolved. Only for logs that sync later. */
   failSync?(): Promise<void>;
-  /** Called at the end of a check. */
+  /** Cleans up the storage. Called at the end of a check. */
   remove?(): Promise<void>;
 }
 

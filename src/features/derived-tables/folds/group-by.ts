@@ -31,10 +31,11 @@ export type Grouped<R, P, M> = {
   readonly [F in (P extends readonly (infer G)[] ? G : P) & keyof R]: R[F];
 } & Measured<R, M>;
 
+/** Options of `groupBy`. */
 export interface GroupByOptions<N extends string, S extends Tables, R, P, M, I> {
   /** The name of the projection and of its table. */
   readonly name: N;
-  /** The table to group, by its name in the store. */
+  /** The table to group, as an object with one property that has the table's name in the store: `{ orders }`. */
   readonly of: S;
   /** The field or fields to group by. */
   readonly by: P;
@@ -44,6 +45,7 @@ export interface GroupByOptions<N extends string, S extends Tables, R, P, M, I> 
   readonly measures: M;
   /** Indexes of the resulting table. */
   readonly indexes?: I;
+  /** Increase it when you change the definition, so that results of the old one are not reused. Default: 1. */
   readonly version?: number;
 }
 

@@ -18,11 +18,13 @@ import type { FoldedChange, FoldedTable, FoldTables, IndexesFor, KeyFields, Row 
 type Only<S extends Tables> = S[keyof S];
 type IndexName<S extends Tables> = (keyof IndexesOf<Only<S>> & string) | 'primaryKey';
 
+/** Options of `join`. */
 export interface JoinOptions<N extends string, L extends Tables, O extends Tables, C extends Schema, P, I> {
   /** The name of the projection and of its table. */
   readonly name: N;
-  /** The two tables to join, each by its name in the store. */
+  /** The left table, as an object with one property that has the table's name in the store: `{ orders }`. */
   readonly left: L;
+  /** The right table, in the same form as `left`. */
   readonly right: O;
   /** An index of each table, or `primaryKey`. Rows with equal keys are joined, so the keys need equally many parts. */
   readonly on: readonly [left: IndexName<L>, right: IndexName<O>];
@@ -30,9 +32,11 @@ export interface JoinOptions<N extends string, L extends Tables, O extends Table
   readonly row: C & NoInfer<AcceptsOwnOutput<C>>;
   /** The primary key of the joined rows. It must be unique for each pair: pairs with the same key share one row. */
   readonly primaryKey: P;
+  /** Indexes of the resulting table. */
   readonly indexes?: I;
   /** Returns the joined row. Must be a pure function of the two rows. */
   readonly select: (left: RowOf<Only<L>>, right: RowOf<Only<O>>) => WrittenOf<C>;
+  /** Increase it when you change the definition, so that results of the old one are not reused. Default: 1. */
   readonly version?: number;
 }
 

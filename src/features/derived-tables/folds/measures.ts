@@ -29,6 +29,7 @@ export type Measures<R> = Readonly<
   >
 >;
 
+/** The fields that the measures `M` add to a result row, when they are computed from rows of type `R`. */
 export type Measured<R, M> = {
   readonly [N in keyof M]: M[N] extends Measure<'min' | 'max', infer F>
     ? F extends keyof R

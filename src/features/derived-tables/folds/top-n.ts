@@ -21,10 +21,11 @@ type RankKey<R, P extends readonly unknown[]> = P extends readonly []
   ? number
   : readonly [...{ readonly [I in keyof P]: P[I] extends keyof R ? Input<R[P[I]]> : never }, number];
 
+/** Options of `topN`. */
 export interface TopNOptions<N extends string, S extends Tables, P> {
   /** The name of the projection and of its table. */
   readonly name: N;
-  /** The table to rank, by its name in the store. */
+  /** The table to rank, as an object with one property that has the table's name in the store: `{ scores }`. */
   readonly of: S;
   /** The index whose order determines the rank. It must consist of fields and contain every row. */
   readonly index: keyof IndexesOf<S[keyof S]> & string;
@@ -34,6 +35,7 @@ export interface TopNOptions<N extends string, S extends Tables, P> {
   readonly by?: P;
   /** Ranks the greatest first; false by default. */
   readonly reverse?: boolean;
+  /** Increase it when you change the definition, so that results of the old one are not reused. Default: 1. */
   readonly version?: number;
 }
 

@@ -21,10 +21,11 @@ export type Windowed<R, M> = {
   readonly start: number;
 } & Measured<R, M>;
 
+/** Options of `window`. */
 export interface WindowOptions<N extends string, E extends Events, M> {
   /** The name of the projection and of its table. */
   readonly name: N;
-  /** The event to aggregate, by its type in the store. */
+  /** The event to aggregate, as an object with one property that has the event's type in the store: `{ OrderPaid }`. */
   readonly of: E;
   /** The length of a window, in milliseconds. */
   readonly every: number;
@@ -32,6 +33,7 @@ export interface WindowOptions<N extends string, E extends Events, M> {
   readonly keep?: number;
   /** The values to compute for each window, by field name. */
   readonly measures: M;
+  /** Increase it when you change the definition, so that results of the old one are not reused. Default: 1. */
   readonly version?: number;
 }
 

@@ -32,7 +32,7 @@ export interface Disk {
   identity?(path: string): Promise<FileIdentity>;
   /** Whether a file exists; false if that is unknown. Returns no promise, because each append calls it. */
   exists?(path: string): boolean;
-  /** The bytes of the file system of a folder that this process can still write, and all of them. */
+  /** The space that is available to this process, and the total space, of a folder's file system, in bytes. */
   space?(path: string): Promise<{ readonly free: number; readonly total: number }>;
   /** The same files without promises: for `sync: true`, and to read old batches synchronously. */
   readonly blocking?: SyncDisk;
@@ -73,6 +73,7 @@ export interface FileIdentity {
   readonly changedAt: number;
 }
 
+/** An open file of a `Disk`. */
 export interface DiskFile {
   /** True if written bytes are durable once `write` has resolved, so that `sync` is not needed. */
   readonly writesThrough?: boolean;

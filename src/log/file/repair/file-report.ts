@@ -15,7 +15,7 @@ import { openIfExists, readRange, readIfExists } from '../files/atomic-write.js'
 export interface FileReport {
   readonly kind: 'segment' | 'snapshot';
   readonly file: string;
-  /** Its size, without free space for more entries. */
+  /** The size in bytes, not counting space that is reserved for further entries. */
   readonly bytes: number;
   /** The offset of the snapshot, or of the first entry of the segment. */
   readonly offset: number;

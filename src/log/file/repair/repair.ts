@@ -16,8 +16,9 @@ import type { ValidRange } from './valid-ranges.js';
 import { inspectLog, verifyFileLog, type LogReport } from './verify.js';
 import { readRange, removeTemporaryFiles, writeAtomically } from '../files/atomic-write.js';
 
+/** Options of `FileLogPlan.repair`. */
 export interface RepairOptions {
-  /** Batches that are dated later get this date, such as those that were made by a wrong clock. */
+  /** The latest valid commit time. Batches with a later time, for example from a wrong clock, get this time instead. */
   readonly latest?: Date;
 }
 
