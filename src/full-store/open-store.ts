@@ -22,12 +22,12 @@ import { pendingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pen
 import { prepareStore } from './prepare-store.js';
 
 /**
- * Opens a store whose log several processes share, such as `etcdLog({ endpoints, name })` from `memoir/log/etcd`. All
- * of them have the whole state; one of them, or each, accepts transactions.
+ * Opens a store whose log several processes share, such as `etcdLog({ endpoints, name })` from `memoir/log/etcd`. Every
+ * process holds the whole state in memory. Depending on the log's options, one process or all of them can write.
  *
  * @param options the tables, the log, and other settings; see {@link OpenOptions}
  * @returns the store, in the state after the last batch of the log; `role` says whether it accepts transactions
- * @throws (rejects) as below, except for `LogLocked`
+ * @throws (rejects) the same errors as for a `DurableStore`, except `LogLocked`
  */
 export function openStore<
   const S extends Tables,
@@ -37,13 +37,13 @@ export function openStore<
   options: OpenOptions<S, E> & { readonly log: SharedLogPlan; readonly projections?: P },
 ): Promise<SharedStore<S & TablesOf<P>, E>>;
 /**
- * Opens a store whose transactions are synchronous: the log has a batch when `transact` returns it. For scripts and
- * command-line tools. A server should leave `sync` out: then transactions share syncs, and the process does other work
- * meanwhile.
+ * Opens a store whose transactions are synchronous: `transact` returns once the batch is in the log. This suits scripts
+ * and command-line tools. In a server, omit `sync`, so that concurrent transactions share disk syncs and the process is
+ * not blocked while it waits for the disk.
  *
- * @param options the tables, the log in a folder, `sync: true`, and other settings; see {@link SyncOptions}
+ * @param options the tables, a `fileLog`, `sync: true`, and other settings; see {@link SyncOptions}
  * @returns the store, in the state after the last batch of the log
- * @throws (rejects) as below, and `OptionInvalid` for other logs than `fileLog`
+ * @throws (rejects) the same errors as for a `DurableStore`, and `OptionInvalid` if the log is not a `fileLog`
  *
  * @example
  * ```ts
@@ -103,11 +103,11 @@ export function openStore<
 >(options: OpenOptions<S, E> & { readonly projections?: P }): Promise<DurableStore<S & TablesOf<P>, E>>;
 /**
  * Opens a read-only store that follows a log while another process writes to it. It takes no lock and writes nothing,
- * so any number of them can follow one log.
+ * so any number of read-only stores can follow one log.
  *
  * @param options the tables, the log, `readOnly: true`, and other settings; see {@link FollowingOptions}
- * @returns the store, in the present state of the log; it applies new batches until it is closed
- * @throws (rejects) as above, except for errors of writing
+ * @returns the store, in the current state of the log; it applies new batches until it is closed
+ * @throws (rejects) the same errors as for a `DurableStore`, except those of locking and writing the log
  *
  * @example
  * ```ts

@@ -20,7 +20,7 @@ export interface ReadLogOptions<S extends Tables, E extends Events = NoEvents> e
 > {
   /** The offset of the first batch. Default: the oldest that the log has. */
   readonly from?: number;
-  /** Whether to go on with new batches as they are written. Default: false, so that it ends after the newest one. */
+  /** Keeps waiting for new batches after the newest one, like `tail -f`. Default: false. */
   readonly follow?: boolean;
   /** Ends the reading, also while it waits for new batches. */
   readonly signal?: Abort;

@@ -20,8 +20,12 @@ interface Changed<N, K, Kind, Before, After> {
 
 export type ChangeKind = 'insert' | 'update' | 'delete';
 
-/** Who made the change and why. Further properties may hold any plain data. */
+/**
+ * The metadata of a transaction, stored with its batch: who made the change and why. You can add any properties that
+ * hold plain data.
+ */
 export interface Meta {
+  /** The user who made the change. `undoStacks` groups batches by this property. */
   readonly actor?: string;
   readonly correlation?: string;
   readonly causation?: string;
@@ -37,7 +41,7 @@ export interface Batch<S extends Tables, E extends Events = NoEvents> {
   readonly offset: number;
   /** The commit time in milliseconds since 1970; never less than that of the previous batch. */
   readonly at: number;
-  /** The id of the transaction, if it has one. Another transaction with the same id returns this batch. */
+  /** The id of the transaction, if it has one. Repeating a transaction with the same id returns this batch. */
   readonly id: string | undefined;
   /** True if the store generated the id, because the caller gave none; otherwise absent. */
   readonly hasGeneratedId?: true;

@@ -138,8 +138,9 @@ export interface RewrittenFiles {
 }
 
 /**
- * `held`: the batches that a named consumer has not read are kept for it. `released`: they are not, and it can continue
- * as long as the log has them. `invalid`: the history that it has read was replaced.
+ * The status of a named consumer. `held`: the store keeps the batches that the consumer has not read. `released`: the
+ * store has stopped keeping them; the consumer can continue as long as the log still has them. `invalid`: the history
+ * that the consumer read has been replaced.
  */
 export type ConsumerStatus = 'held' | 'released' | 'invalid';
 
@@ -147,11 +148,13 @@ export type ConsumerStatus = 'held' | 'released' | 'invalid';
 export interface ConsumerPosition {
   readonly name: string;
   readonly lineage: string;
-  /** The newest batch that it has read. */
+  /** The offset of the last batch that the consumer has read. */
   readonly offset: number;
+  /** The consumer's `holdLimit.bytes`. */
   readonly maxBytes: number;
+  /** The consumer's `holdLimit.ageMs`. */
   readonly maxAgeMs: number;
-  /** A position that was stored without it counts as `held`. */
+  /** Whether batches are still kept for the consumer. If absent, the status is `held`. */
   readonly status?: ConsumerStatus;
 }
 
@@ -229,13 +232,13 @@ export interface ByteLog extends ReadableLog {
   close(): Promise<void>;
 }
 
-/** How to open a log; an option of `openStore`. */
+/** An unopened log, as `fileLog` and similar functions return it. Pass it to `openStore` as `log`. */
 export interface LogPlan {
   /** The codec for rows. */
   readonly codec: ByteCodec;
   /** How much history to keep, unless the store's options say otherwise. */
   readonly keep?: Keep;
-  /** How often to write a snapshot. Default: as `history` of the log says. */
+  /** How often the store saves a snapshot. Default: determined by the `history` property of the opened log. */
   readonly snapshotEvery?: SnapshotEvery;
   open(): Promise<ByteLog>;
   /**
@@ -246,7 +249,7 @@ export interface LogPlan {
   follow?(onError?: (error: unknown) => void): Promise<FollowedLog>;
 }
 
-/** The number of batches, or of their bytes, between snapshots, whichever is reached first. */
+/** How often a snapshot is saved: after this many batches or this many bytes of batches, whichever comes first. */
 export interface SnapshotEvery {
   readonly batches?: number;
   readonly bytes?: number;

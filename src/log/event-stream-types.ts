@@ -26,7 +26,7 @@ export interface StreamRange {
   readonly from?: number;
   /** The last position, inclusive; the head by default. */
   readonly to?: number;
-  /** Newest first. */
+  /** Returns the newest event first. Default: false. */
   readonly reverse?: boolean;
   /** The maximum number of events. */
   readonly limit?: number;
@@ -35,7 +35,7 @@ export interface StreamRange {
 /** The events of one stream, as of the time of the call. */
 export interface EventStream<E extends Events = NoEvents> {
   readonly name: string;
-  /** The last position; 0 if the stream has no events. */
+  /** The position of the last event that was appended to the stream; 0 if there has been none. */
   readonly head: number;
   /** The oldest readable position; `head + 1` if there is none. It increases as retention removes batches. */
   readonly floor: number;

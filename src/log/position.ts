@@ -2,7 +2,10 @@ import { MemoirError, show } from '../platform/errors.js';
 import type { Archive } from './archive.js';
 import type { ReadOnlyLog } from './log.js';
 
-/** An offset in a particular log. A bare offset refers to the current lineage, and is valid only within the process. */
+/**
+ * An offset together with the lineage (id) of its log. Use it for offsets that you store or send to another process: a
+ * plain number refers to the current lineage, and is valid only within the process.
+ */
 export interface Position {
   readonly lineage: string;
   readonly offset: number;

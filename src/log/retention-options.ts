@@ -1,6 +1,9 @@
 import { show } from '../platform/errors.js';
 
-/** How much history a store keeps: everything, or as much as all the given limits allow. */
+/**
+ * How much history to keep: `'all'`, or the newest batches that are within all the given limits. `batches` is a count,
+ * `bytes` a total size, and `ageMs` an age in ms, measured from the newest batch rather than from the clock.
+ */
 export type Keep = 'all' | { readonly batches?: number; readonly ageMs?: number; readonly bytes?: number };
 
 export const DEFAULT_KEEP = { batches: 100_000 } as const;

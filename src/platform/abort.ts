@@ -1,4 +1,4 @@
-/** Cancels a wait; an `AbortSignal` is one. */
+/** The part of `AbortSignal` that memoir uses. Pass any `AbortSignal`. */
 export interface Abort {
   readonly aborted: boolean;
   addEventListener(type: 'abort', listener: () => void): void;

@@ -1,9 +1,12 @@
-/** How often something has happened, and how long it took. */
+/** A histogram of durations. */
 export interface DurationStats {
   readonly count: number;
   /** The sum of all durations, in seconds. */
   readonly seconds: number;
-  /** For each limit in seconds, the number of durations up to it. The last limit is 10 s; some may be longer. */
+  /**
+   * Cumulative buckets: how many durations were at most `limit` seconds. Those above the last limit, 10 s, are in no
+   * bucket.
+   */
   readonly buckets: readonly { readonly limit: number; readonly count: number }[];
 }
 

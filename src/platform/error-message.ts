@@ -14,8 +14,8 @@ interface ErrorLike {
 }
 
 /**
- * Describes whatever was thrown, as memoir does in its own errors and in parked deliveries. The text includes the
- * `cause` of an error and the `errors` of an `AggregateError`, is never empty, and the function never throws.
+ * Returns the message of any thrown value, as memoir writes it in its own errors and in parked deliveries. The text
+ * includes an error's `cause` and the `errors` of an `AggregateError`, and is never empty. The function never throws.
  *
  * @example
  * ```ts

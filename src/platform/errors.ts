@@ -24,7 +24,7 @@ export type ErrorCode =
   // at any time
   | 'OptionInvalid' | 'StoreClosed' | 'WaitAborted' | 'Defect';
 
-/** What an error is about. Only the fields that apply are present. */
+/** The details that a {@link MemoirError} can have. Only the fields that apply to the error are present. */
 export interface ErrorFields {
   /** Distinguishes errors that have the same code. */
   readonly reason?:
@@ -46,13 +46,13 @@ export interface ErrorFields {
     | 'IdReused'
     | 'ReleaseTooOld';
   readonly table?: string;
-  /** `primaryKey` for the primary key. */
+  /** The name of the index; `primaryKey` for the primary key. */
   readonly index?: string;
   /** The key that was requested or rejected, as a tuple of its parts. */
   readonly key?: readonly unknown[];
   /** The stored row that caused the conflict. */
   readonly row?: unknown;
-  /** All rows that prevent the transaction, as they are now; `row` is undefined for a deleted one. */
+  /** The current values of all rows that block the transaction; `row` is undefined for a deleted row. */
   readonly rows?: readonly { readonly table: string; readonly key: readonly unknown[]; readonly row: unknown }[];
   /** The primary keys of rows that share a key, as tuples; incomplete if there are many. */
   readonly keys?: readonly (readonly unknown[])[];
@@ -66,7 +66,10 @@ export interface ErrorFields {
   /** The event stream. */
   readonly stream?: string;
   readonly offset?: number;
-  /** The requested offset or position, the expected position of a stream, or what a transaction adds to `actual`. */
+  /**
+   * The requested offset or position, or the expected position of an event stream. For an exceeded quota, the rows or
+   * bytes that the transaction would add to `actual`.
+   */
   readonly requested?: number | string;
   /** The oldest readable offset at the time of the error. */
   readonly floor?: number;
@@ -74,13 +77,15 @@ export interface ErrorFields {
   readonly head?: number;
   /** The current lineage of the log. */
   readonly lineage?: string;
-  /** The reader that prevents history from being removed. */
+  /** The label of the view or follower that prevents history from being removed. */
   readonly holder?: string;
-  /** The limit that was exceeded, and the actual value. */
+  /** The limit that was exceeded. */
   readonly limit?: number;
+  /** The actual value, to compare with `limit` or `requested`. */
   readonly actual?: number;
-  /** The file, and the byte offset in it. */
+  /** The file in which the problem was found. */
   readonly file?: string;
+  /** The byte offset of the problem in `file`. */
   readonly byte?: number;
   /** All incompatibilities, one sentence each. */
   readonly reasons?: readonly string[];

@@ -26,8 +26,8 @@ import { compact, dryRun, together } from './writes.js';
 /** Options of `createStore` of `memoir/core`. */
 export interface CoreStoreOptions<S extends Tables> extends CoreOptions<S> {
   /**
-   * `'external'` accepts tables that declare `references`, `expires` or `limits`, because another store enforces them:
-   * that of a server, for example, whose rows this one shows. Default: such tables are refused.
+   * `'external'` accepts tables that declare `references`, `expires` or `limits`, without enforcing them. Use it when
+   * another store enforces them, such as the server whose rows this store mirrors. Default: such tables are refused.
    */
   readonly constraints?: 'external';
 }

@@ -2,9 +2,9 @@ import type { Tables } from '../codecs/definitions/table-types.js';
 import type { Keep } from '../log/retention-options.js';
 import type { Limits } from '../txn/writes/write-context.js';
 
-/** The limits of a strict store. */
+/** The `strict` option of a store, which detects scans that should use an index. */
 export interface Strict {
-  /** The number of consecutive rows that a `filter` may reject. */
+  /** The most consecutive rows that a scan's `filter` may reject before the scan throws `FilterRefused`. */
   readonly filterRows: number;
 }
 
@@ -12,14 +12,17 @@ export interface Strict {
 export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   /** The tables by name, each created by `table`. */
   readonly tables: S;
-  /** How much history to keep. Default: the last 100,000 batches. */
+  /** How much history the store keeps in memory. Default: the last 100,000 batches. */
   readonly keep?: Keep;
   /**
-   * The number of newest batches whose ids are remembered, at about 150 bytes per id that a caller gave. Default:
-   * 100,000.
+   * For how many of the newest batches the store remembers transaction ids, to detect repeated transactions. Each id
+   * that a caller passed takes about 150 bytes. Default: 100,000.
    */
   readonly idWindow?: number;
-  /** Bytes of history that views and followers may pin beyond `keep`. Default: 256 MiB. */
+  /**
+   * The bytes of history that open views and followers may pin beyond `keep`. Above this limit, writes fail with
+   * `HistoryFull`. Default: 256 MiB.
+   */
   readonly pinnedBytesMax?: number;
   /**
    * Refuses queries that need an index: a `filter` that rejects more than `filterRows` consecutive rows throws
@@ -27,18 +30,18 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    */
   readonly strict?: Strict;
   /**
-   * In development (the default), rows that you read are frozen and have copies of Dates and bytes, rows with accessors
-   * or with symbols as names are refused, and a fold that uses the clock, random numbers or timers throws `ImpureFold`,
-   * as in `purely`.
+   * `development` (the default) adds checks that `production` omits. Rows that you read are frozen, and their Dates and
+   * bytes are copies. Rows with accessors or symbol keys are refused. A projection's fold that uses the clock, random
+   * numbers or timers throws `ImpureFold`; see `purely`.
    */
   readonly mode?: 'development' | 'production';
   /** Returns milliseconds since 1970. Default: `Date.now`. Commit times never go back, even if the clock does. */
   readonly clock?: () => number;
-  /** The lineage of the log. Default: a random id. */
+  /** The lineage of the log: the id that distinguishes its offsets from those of other logs. Default: a random id. */
   readonly lineage?: string;
   /**
-   * Receives errors that no caller can catch: those of subscribers, damaged snapshots or ones that cannot be saved, and
-   * failures of the log. Default: `console.error`.
+   * Receives errors that no caller can catch, such as errors thrown by subscribers, snapshots that are damaged or
+   * cannot be saved, and failures of the log. Default: `console.error`.
    */
   readonly onError?: (error: unknown) => void;
 }

@@ -23,13 +23,13 @@ export interface RowChange<R> {
 
 /** The batches in which `history` looks for changes. */
 export interface HistoryRange {
-  /** The first batch. */
+  /** The offset of the first batch. Default: `floor`; for `historyAsync`, `retainedFrom`. */
   readonly from?: number | Position;
-  /** The last batch, inclusive. */
+  /** The offset of the last batch, inclusive. Default: the head. */
   readonly to?: number | Position;
 }
 
-/** The reading side that every store has: its present state, recent states, and changes. */
+/** The read methods that every store has: its current state, recent states, and changes. */
 export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents> {
   /** The id of the log. An offset is valid only together with the lineage it came from. */
   readonly lineage: string;
@@ -38,14 +38,16 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
   /** The offset of the oldest batch that can be read synchronously; `head + 1` if there is none. */
   readonly floor: number;
   /**
-   * The state at the head. All callers get the same view until the next batch: closing it closes it for all of them,
-   * and only the first caller's label counts. For a view of your own, use `asOf(store.head)`, or `read`, which closes
-   * it.
+   * Returns a view of the current state. Until the next batch, all callers share the same view: closing it closes it
+   * for all of them, and it keeps the first caller's `label`. For a private view, use `asOf(store.head)`, or use
+   * `read`, which also closes the view for you.
    */
   now(options?: { readonly label?: string }): View<S>;
   /**
-   * The state after a batch, at a time, or at the position of a page token. If its row versions are no longer in
-   * memory, it is synchronously reconstructed from the nearest state; views of nearby offsets are then fast.
+   * Returns a view of a past state: after the batch at an offset, at a Date, or at the position of a page token. If the
+   * state is not in memory as row versions, the call reconstructs it synchronously from the nearest available state;
+   * views of nearby offsets are then fast.
+   *
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `OffsetInvalid`
    *
    * @example
@@ -62,22 +64,30 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    * ```
    */
   asOf(point: number | Date | Position, options?: { readonly label?: string }): View<S>;
-  /** Runs a query on the present state, and closes the view afterwards. */
+  /** Calls `query` with a view of the current state, closes the view, and returns the query's result. */
   read<A>(query: (view: View<S>) => A): A;
-  /** One batch of the log. @throws `OffsetCompacted`, `OffsetInFuture` */
+  /**
+   * Returns the batch at an offset.
+   *
+   * @throws `OffsetCompacted`, `OffsetInFuture`
+   */
   batch(offset: number | Position): Batch<S, E>;
   /**
-   * The batch with a transaction id. If the log no longer has it, but the id is still remembered, the batch has no
-   * changes and no events.
+   * Returns the batch of the transaction with this id, or undefined if the id is unknown. If the log has removed the
+   * batch but the store still remembers the id, the returned batch has no changes and no events.
    */
   batchOf(id: string): Batch<S, E> | undefined;
   /** The batch at the head; undefined if there is none, or if the store was started from a snapshot without it. */
   lastBatch(): Batch<S, E> | undefined;
-  /** The net changes between the states after two offsets, forwards or backwards. */
+  /**
+   * Returns the net change of each row between the states at two offsets. `from` may be later than `to`.
+   *
+   * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `OffsetInvalid`
+   */
   diff(from: number | Position, to: number | Position): readonly Change<S>[];
   /**
-   * The changes of a row, oldest first, each with its batch's time and metadata. A folder finds old ones by its index;
-   * elsewhere, every batch is read that is older than the row versions in memory.
+   * Returns the changes of one row, oldest first, each with its batch's time and metadata. For changes older than the
+   * row versions in memory, a `fileLog` uses its index; other stores read every older batch.
    *
    * @param range Default: from `floor` to the head. With `{ from: 1 }`, the result is complete or the call throws.
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`
@@ -100,7 +110,8 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
     range?: HistoryRange,
   ): readonly RowChange<RowOf<S[N]>>[];
   /**
-   * The batches from an offset on: first from the log, then live, without gaps or duplicates.
+   * Returns an Observable of committed batches: by default only new ones; with `from`, first the batches in the log
+   * from that offset on, then new ones, without gaps or duplicates.
    *
    * @example
    * ```ts
@@ -121,7 +132,7 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
     options?: StreamOptions<S, N, M>,
   ): Observable<Batch<Pick<S, N>, Pick<E, M>>>;
   /**
-   * As `changes`, but as an async iterator, which reads a batch only when you ask for it.
+   * Like `changes`, but returns an async iterator, which reads each batch only when you ask for it.
    *
    * @example
    * ```ts
@@ -142,11 +153,15 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
   follow<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
     options?: StreamOptions<S, N, M> & FollowOptions,
   ): AsyncIterableIterator<Batch<Pick<S, N>, Pick<E, M>>>;
-  /** The present result of a query, and the position from which to follow changes without a gap. */
+  /**
+   * Runs a query on the current state, and returns its result as `value`. Pass `next` as `from` to `changes` or
+   * `follow` to receive exactly the batches after that state.
+   */
   snapshotThenFollow<A>(query: (view: View<S>) => A): { readonly value: A; readonly next: Position };
   /**
-   * Emits the result of a query, and each new result that differs. A function reruns only when data it read has
-   * changed; a query of `memoir/query` is updated from the changed rows.
+   * Returns an Observable that emits the query's current result, and then each result that differs from the previous
+   * one. A query function reruns only when data that it read has changed; a query built with `memoir/query` is updated
+   * incrementally from the changed rows.
    *
    * @example
    * ```ts
@@ -168,7 +183,7 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
     query: (view: View<S>) => A,
     options?: { readonly equal?: Equality<A>; readonly label?: string },
   ): Observable<A>;
-  /** Readers that prevent history from being reclaimed, oldest first. */
+  /** Lists the open views and followers that prevent history from being removed, oldest first. */
   holders(): readonly Holder[];
 }
 
@@ -177,18 +192,20 @@ export type Outcome<IsAsync extends boolean, A> = IsAsync extends true ? Promise
 
 export interface TransactMethods<S extends Tables, E extends Events, IsAsync extends boolean> {
   /**
-   * Runs a body as one transaction. Its changes are committed together as one batch, or not at all.
+   * Runs a function as one transaction. Its changes are committed atomically as one batch, or not at all.
    *
-   * With a durable log, it returns a promise, which resolves once the log has the batch, or rejects with the error. The
-   * body runs immediately, on a state that includes all earlier transactions; only later transactions see its changes
-   * before they are in the log. Promises settle in the order of the calls.
+   * With a durable log, `transact` returns a promise that resolves once the batch is in the log, and rejects instead of
+   * throwing. The body still runs immediately, on a state that includes all earlier transactions. Until the batch is in
+   * the log, only later transactions see its changes. Promises settle in the order of the calls.
    *
    * @param body reads and writes through `tx`, synchronously; if it throws, everything is rolled back, and the caller
    *   gets the error
-   * @throws `Conflict`, `NestedTransaction`, `AsyncBody`, `HistoryFull`, `MetaInvalid`, `StoreClosed`, and any error of
-   *   the body. With a durable log: `PendingFull`; `LogRefused` if the batch is certainly not in the log,
-   *   `OutcomeUnknown` with its `id` if that is unknown, `Aborted` if an earlier transaction failed in one of these
-   *   ways. After the last three, the store is read-only until it is opened again.
+   * @throws any error of the body; `Conflict` if `expect` does not hold; `NestedTransaction` inside another
+   *   transaction; `AsyncBody` if the body returns a promise; `HistoryFull` if readers pin more than `pinnedBytesMax`;
+   *   `MetaInvalid`; `StoreClosed`. With a durable log: `PendingFull` above `pendingBytesMax`; `LogRefused` if the
+   *   batch is certainly not in the log; `OutcomeUnknown`, with the transaction's `id`, if it may be; `Aborted` if an
+   *   earlier transaction failed in one of these two ways, or a `restore` intervened. After a failed write to the log,
+   *   the store is read-only until it is reopened.
    *
    * @example
    * ```ts
@@ -214,13 +231,13 @@ export interface TransactMethods<S extends Tables, E extends Events, IsAsync ext
 /** The other methods that every writable store has. */
 export interface WriteMethods<S extends Tables, E extends Events> {
   /**
-   * Runs a body like `transact`, returns what the transaction would have changed, and rolls it back. `tx.random()`
-   * returns the same numbers as in a transaction with the same `id` and `meta`.
+   * Does a dry run: runs a body like `transact`, returns what it would have changed, and rolls it back. `tx.random()`
+   * returns the same numbers as in a real transaction with the same `id` and `meta`.
    */
   with<A>(body: Body<S, A, E>, options?: Pick<TransactOptions<S>, 'id' | 'meta'>): DryRun<S, A, E>;
   /**
-   * Drops the batches before an offset. Those that an open view or a holding follower needs are dropped with the first
-   * batch after it is closed.
+   * Removes the batches before an offset from history. Batches that an open view or a follower with `hold` still needs
+   * are removed later, with the first commit after that reader is closed.
    */
   compact(before: number | Position): void;
 }

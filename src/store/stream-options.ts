@@ -2,13 +2,13 @@ import type { Tables } from '../codecs/definitions/table-types.js';
 import type { Change, ChangeKind } from '../log/batch.js';
 import type { Position } from '../log/position.js';
 
-/** Selects the batches of a stream, and what they contain. */
+/** Options of `changes`, `follow` and `consume`: where the change stream starts, and which changes it includes. */
 export interface StreamOptions<S extends Tables, N extends keyof S & string, M extends string = never> {
   /** The first offset, inclusive. To resume, pass the last one you received plus 1. Default: only new batches. */
   readonly from?: number | Position;
   /** Only changes of these tables. Batches without any selected change or event are skipped. */
   readonly tables?: readonly N[];
-  /** Only events of these types. If only changes or only events are selected, the others are left out. */
+  /** Only events of these types. A stream that selects only events gets no row changes, and vice versa. */
   readonly events?: readonly M[];
   /** Only changes of these kinds. */
   readonly kinds?: readonly ChangeKind[];
@@ -18,26 +18,28 @@ export interface StreamOptions<S extends Tables, N extends keyof S & string, M e
   readonly label?: string;
 }
 
-/** Adds markers between the batches. */
+/** Options that make `changes` or `follow` emit a {@link Marker} between batches. */
 export interface WithMarkers {
   readonly markers: true;
-  /** Skipped batches after which a `progress` marker follows. Default: 1,000. */
+  /** Emits a `progress` marker after this many consecutive batches were filtered out. Default: 1,000. */
   readonly progressEvery?: number;
 }
 
+/** The options that `follow` has in addition to {@link StreamOptions}. */
 export interface FollowOptions {
-  /** Prevents batches that the iterator has yet to read from being reclaimed. Default: false. */
+  /** Keeps the store from removing batches that the iterator has not read yet. Default: false. */
   readonly hold?: boolean;
   /**
-   * Stores the position of the reader with the log, so that it continues after a restart where it stopped. Needs `hold`
-   * and a durable store; `from` is used only the first time. A batch counts as read when the next one is asked for, so
-   * the last one may come again. The iteration ends when the store is closed, even if batches remain.
+   * Makes the iterator a named consumer: its position is stored with the log, so that it resumes after a restart.
+   * Requires `hold` and a durable store; `from` applies only the first time. A batch counts as read when you request
+   * the next one, so the last batch may be delivered again. Closing the store ends the iteration, even if batches
+   * remain.
    */
   readonly name?: string;
   /**
-   * Releases the batches that a named reader has not read once they take more memory or are older than this. It then
-   * reads them from the stored log, and gets `OffsetCompacted` if that has removed them. Default: half of
-   * `pinnedBytesMax`, and any age.
+   * Limits the unread batches that are held for a named consumer, by their memory in `bytes` and their age in `ageMs`.
+   * Beyond a limit, the consumer reads from the stored log, and gets `OffsetCompacted` if the log has removed the
+   * batches. Default: half of `pinnedBytesMax`, and no age limit.
    */
   readonly holdLimit?: { readonly bytes?: number; readonly ageMs?: number };
 }

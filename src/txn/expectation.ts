@@ -9,23 +9,26 @@ import type { ChangedKeys } from './changed-keys.js';
 import type { Committer } from './commit/committer.js';
 import type { TransactionHooks } from './transaction-hooks.js';
 
-/** Expects that an event stream has no events (a deleted one has none), at least one, or a last position. */
+/**
+ * A precondition on an event stream. `is` is `'absent'` (the stream has no events, or was deleted), `'exists'` (it has
+ * at least one event), or the expected position of its last event.
+ */
 export interface StreamExpectation {
   readonly stream: string;
   readonly is: 'absent' | 'exists' | number;
 }
 
 /**
- * Expects that the batches after an offset changed nothing that a query reads: neither the rows that it finds nor the
- * ranges that it scans. For this check, the query runs once more, on the current state.
+ * A precondition that no batch after `since` has changed anything that `query` reads: neither the rows that it finds
+ * nor the ranges that it scans. To check this, the store runs the query on the current state.
  */
 export interface QueryExpectation<S extends Tables = Tables> {
   query(view: View<S>): unknown;
-  /** The offset at which the caller ran the query before. */
+  /** The offset of the state on which you ran the query earlier. */
   readonly since: number | Position;
 }
 
-/** A condition that must hold when a transaction begins. A number or a position is the expected head. */
+/** A precondition of a transaction, for its `expect` option. A number or a position is the expected `head`. */
 export type Expectation<S extends Tables = Tables> = number | Position | StreamExpectation | QueryExpectation<S>;
 
 /** Runs a query on the current state, pending batches included, and returns what it read. */

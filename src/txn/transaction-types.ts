@@ -15,18 +15,22 @@ export type Transaction<S extends Tables, E extends Events = NoEvents> = Writers
 
 /** Options of `nextId`. */
 export interface NextIdOptions {
+  /** The lowest number to return, for example to skip ids that existing rows use. */
   readonly atLeast?: number;
 }
 
-/** Time, ids and random numbers for the body of a transaction. They are the same when it runs again on a replica. */
+/**
+ * Deterministic time, ids and random numbers for the body of a transaction: when every node of a replicated state
+ * machine runs the same body, they all get the same values.
+ */
 export interface TransactionTools {
   /** The commit time, in milliseconds since 1970. */
   readonly at: number;
   /**
    * Returns the next number of a named sequence, starting at 1. If the transaction fails, the number is reused.
    *
-   * @param options `atLeast`: the lowest number to return, for rows that have numbers already; the sequence goes on
-   *   from the returned one
+   * @param options `atLeast`: the lowest number to return, for example to skip ids that existing rows use; the sequence
+   *   continues from the returned number
    */
   nextId(name: string, options?: NextIdOptions): number;
   /** Returns a random number in [0, 1), seeded by the offset, time and id of the transaction. */
@@ -67,7 +71,11 @@ export interface WritableEventStream<E extends Events = NoEvents> extends EventS
    * @throws `OptionInvalid` if the stream is not part of the state, `RangeInvalid`, `TransactionEnded`
    */
   truncate(before: number): void;
-  /** Removes all events from the stream, which is then `absent`. Its positions go on. @throws as `truncate` does */
+  /**
+   * Removes all events from the stream, which then counts as `absent`. Later events continue its numbering.
+   *
+   * @throws the errors of `truncate`
+   */
   delete(): void;
 }
 
@@ -76,17 +84,18 @@ export interface TransactOptions<S extends Tables = Tables> {
   /** Plain data stored with the batch, for example who did it and why. */
   readonly meta?: Meta;
   /**
-   * What must hold when the transaction begins, else it fails with `Conflict`: the offset of the head, the position of
-   * an event stream, or that nothing has changed that a query reads. Of a list, all must hold.
+   * Preconditions for optimistic concurrency control: the expected head, the expected position of an event stream, or a
+   * query whose data must be unchanged. If any of them does not hold, the transaction fails with `Conflict`.
    */
   readonly expect?: Expectation<S> | readonly Expectation<S>[];
   /**
-   * Makes the transaction idempotent: repeating it with the same id returns the first batch, without running the body.
+   * An idempotency key. A later transaction with the same id returns the first batch without running its body, as long
+   * as the store remembers the id; see the store's `idWindow`.
    */
   readonly id?: string;
   /**
-   * What the transaction was asked to do, as plain data: for example the name of a command and its parameters. If the
-   * id comes back with another input, the transaction fails with `Conflict`, as long as the log has the first batch.
+   * The request behind the transaction, as plain data, such as a command's name and parameters. If the same `id` is
+   * used again with a different input, the transaction fails with `Conflict`, as long as the log has the first batch.
    * Only a short digest of the input is stored, in `meta`.
    */
   readonly input?: unknown;
@@ -121,7 +130,7 @@ export type Repeated<S extends Tables, E extends Events = NoEvents> = Batch<S, E
   readonly appended?: undefined;
 };
 
-/** The result of a dry run: what the transaction would do. */
+/** The result of `store.with`, a dry run: what the transaction would do. */
 export interface DryRun<S extends Tables, A, E extends Events = NoEvents> {
   /** What the body returned; undefined if it ended with a violation. */
   readonly result: A | undefined;

@@ -3,7 +3,7 @@ import { compareKeys, indexError, toKey, type Key, type KeyPart, type IndexName 
 import { lowerCase } from '../values/lower-case.js';
 import { getOwn } from '../values/plain-data.js';
 
-/** How an index derives keys from a row: the form of its definition, or `primaryKey`. */
+/** How an index derives keys from a row: the property that defines it in {@link IndexSpec}, or `primaryKey`. */
 export type IndexKind = 'primaryKey' | 'on' | 'each' | 'keys' | 'entries' | 'by';
 
 export type Row = Readonly<Record<string, unknown>>;

@@ -6,25 +6,26 @@ export type OnDelete = 'restrict' | 'cascade' | 'setNull';
 /** A reference (foreign key): some fields of each row hold the primary key of a row that must exist. */
 export interface Reference<R> {
   /**
-   * The fields, in the order of the primary key that they hold. A row in which one of them is missing or null refers to
-   * nothing.
+   * The foreign key fields, in the order of the referenced table's primary key. If one of them is missing or null in a
+   * row, that row references nothing.
    */
   readonly fields: readonly KeyField<R>[];
   /**
-   * Returns the table that is referred to, which may be defined further down; `'self'` is the table itself. If two
-   * tables refer to each other, TypeScript needs a return type in one of them: `to: (): Table<Team, string> => teams`.
+   * A function that returns the referenced table, which can therefore be defined later in the file; `'self'` for a
+   * reference within one table. If two tables reference each other, TypeScript needs an explicit return type on one of
+   * the functions: `to: (): Table<Team, string> => teams`.
    */
   readonly to: (() => Table) | 'self';
   /**
-   * When a row is deleted: `restrict`, the default, refuses that while other rows refer to it; `cascade` deletes them,
-   * too; `setNull` sets their fields to null.
+   * What happens when a referenced row is deleted. `restrict` (the default) refuses the deletion; `cascade` also
+   * deletes the referencing rows; `setNull` sets their foreign key fields to null.
    */
   readonly onDelete?: OnDelete;
-  /** Checks the reference at the end of the transaction, not at each statement. Default: false. */
+  /** Checks the reference at the end of the transaction instead of after each statement. Default: false. */
   readonly deferrable?: boolean;
   /**
-   * What to do if stored rows already break the reference when a store is opened: `refuse`, the default, fails;
-   * `report` passes an error that lists the rows to `onError`, and checks only new writes.
+   * What happens if stored rows already violate the reference when the store is opened. With `refuse` (the default),
+   * opening fails. With `report`, `onError` receives an error that lists the rows, and only new writes are checked.
    */
   readonly existing?: 'refuse' | 'report';
 }
@@ -32,9 +33,14 @@ export interface Reference<R> {
 /** The type of `references` for a table without any. */
 export type NoReferences = Readonly<Record<never, never>>;
 
-/** The options of a table that depend on other tables. @typeParam P the primary key @typeParam F the references */
+/**
+ * The `references` option of `table`.
+ *
+ * @typeParam P the primary key
+ * @typeParam F the references
+ */
 export interface ReferenceOptions<R, P, F> {
-  /** References to the rows of other tables, by name; see {@link Reference}. */
+  /** The table's foreign keys, by name; see {@link Reference}. */
   readonly references?: F & NoInfer<{ readonly [N in keyof F]: Checked<R, P, F[N]> }>;
 }
 

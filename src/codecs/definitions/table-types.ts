@@ -34,11 +34,14 @@ type TimeField<R> = {
 
 /** The options that all forms of index share. */
 export interface IndexOptions<R> {
-  /** Rejects writes that would give two rows the same key. */
+  /** Refuses writes that would give two rows the same key, with `UniqueViolation`. Default: false. */
   readonly unique?: boolean;
-  /** Leaves out rows without a value (with `'null'`, also those with a null). Otherwise a missing value is an error. */
+  /**
+   * `true` leaves a row out of the index if an indexed field is missing; `'null'` also leaves it out if the field is
+   * null. Default: false, so writing a row that lacks an indexed field throws `MissingValue`.
+   */
   readonly sparse?: boolean | 'null';
-  /** Includes only rows for which this returns true. Must be a pure function of the row. */
+  /** Makes a partial index: only rows for which this returns true are indexed. Must be a pure function of the row. */
   readonly where?: (row: R) => boolean;
 }
 
@@ -85,7 +88,10 @@ type FieldValues<R, F extends readonly unknown[]> = {
 type Element<T> = T extends readonly (infer E)[] ? readonly [Input<E>] : never;
 type MapValue<T> = T extends { readonly [name: string]: infer V } ? readonly [string, Input<V> & KeyPart] : never;
 
-/** The key of an index, as a tuple. */
+/**
+ * The type of an index's key, as a tuple, for the row type `R` and the index definition `S`:
+ * `IndexKey<Task, ['queue', 'priority']>`.
+ */
 export type IndexKey<R, S> = S extends readonly unknown[]
   ? FieldValues<R, S>
   : S extends { readonly on: infer F extends readonly unknown[] }
@@ -118,18 +124,23 @@ type StringPrefix<T extends readonly unknown[]> = T extends readonly [...infer H
   : never;
 
 /**
- * Which part of an index to read, and how. `prefix` matches whole key parts; in `startsWith`, the last part is a prefix
- * of a string. A bound shorter than the key covers every key that begins with it: `gte` and `lte` include them all,
- * `gt` and `lt` exclude them all. `limit` counts rows.
+ * The range of index keys that a scan reads, and its direction and limit. Keys are tuples: `{ gte: [5] }`.
+ *
+ * A bound with fewer parts than the key stands for all keys that begin with it: `gte` and `lte` include those keys,
+ * `gt` and `lt` exclude them.
  */
 export interface Range<K extends readonly unknown[]> {
+  /** Only keys that begin with these whole parts: `{ prefix: ['queue-7'] }`. */
   readonly prefix?: Prefix<K>;
+  /** Like `prefix`, but the last part matches every string that starts with it. */
   readonly startsWith?: StringPrefix<K>;
   readonly gt?: Prefix<K>;
   readonly gte?: Prefix<K>;
   readonly lt?: Prefix<K>;
   readonly lte?: Prefix<K>;
+  /** Reads in descending key order. Default: false. */
   readonly reverse?: boolean;
+  /** The maximum number of rows. Default: no limit. */
   readonly limit?: number;
 }
 
@@ -138,44 +149,50 @@ export type UniqueIndex<I> = { [N in keyof I]: I[N] extends { readonly unique: t
 
 declare const types: unique symbol;
 
-/** Options of a field for reading rows that were written before it had its current definition. */
+/** How to read a field from rows that were stored before the field was added or renamed. */
 export interface FieldNotes<T = unknown> {
   /** Former names of the field. */
   readonly aliases?: readonly string[];
-  /** The value of the field in rows written without it. */
+  /** The value that the field gets in stored rows that lack it. */
   readonly default?: T;
 }
 
 /** The same for fields within others. Lists, maps and unions are not a part of a path. */
 export type NestedNotes<F extends string> = { readonly [P in `${F}.${string}`]?: FieldNotes };
 
-/** Upper limits of the rows of a table or a store. A transaction that would exceed one is refused. */
+/** Size limits of a table or a store. A transaction that would exceed a limit fails with `BatchTooLarge`. */
 export interface Quota {
+  /** The maximum number of rows. Default: no limit. */
   readonly rows?: number;
-  /** The size of all rows together: 2 bytes more than its length for a string, 8 for any other value and each name. */
+  /**
+   * The maximum total size of the rows, in bytes. Sizes are estimated: a string counts as its length plus 2, any other
+   * value and each field name as 8. Default: no limit.
+   */
   readonly bytes?: number;
 }
 
 /** The options of a table. */
 export interface TableOptions<R, P, I> {
+  /** The field that identifies a row, or a tuple of fields for a composite key. */
   readonly primaryKey: P;
+  /** The secondary indexes, by name; see {@link IndexSpec}. */
   readonly indexes?: I;
-  /** Former names of the table, by which older logs and snapshots are read. */
+  /** Former names of the table. Rows that older logs and snapshots store under these names are read into this table. */
   readonly aliases?: readonly string[];
-  /** Options for reading older rows, by field, or by a path such as `address.zip`. */
+  /** Former names and defaults of fields, for reading older rows. The keys are field names or paths (`address.zip`). */
   readonly fields?: NoInfer<{ readonly [F in Names<R>]?: FieldNotes<Input<R[F]>> } & NestedNotes<Names<R>>>;
-  /** The most rows, and bytes in all rows, that the table may have. Default: no limits. */
+  /** The maximum number of rows in the table, and their maximum total size. Default: no limits. */
   readonly limits?: Quota;
   /**
-   * The field that holds the time at which a row expires: a Date, or milliseconds since 1970. No transaction finds the
-   * row from that time on. A row without a time never expires.
+   * The field that holds a row's expiry time: a Date, or milliseconds since 1970. From that time on, transactions do
+   * not see the row. A row with no value in the field never expires.
    */
   readonly expires?: NoInfer<TimeField<R>>;
 }
 
 /**
- * A table definition as data, with its row, key and index types. Created by `table`. `W` is the input type of its
- * Standard Schema, if it has one, and `F` are its references.
+ * A table definition, as `table` returns it. It holds no rows. `R` is the row type, `K` the primary key type, `I` the
+ * indexes, `W` the input type of the table's Standard Schema, if it has one, and `F` the references.
  */
 export interface Table<R = unknown, K = unknown, I = unknown, W = unknown, F = unknown> {
   readonly primaryKey: readonly string[];
@@ -196,9 +213,9 @@ export interface Derived {
 /** The tables of a store, by name. */
 export type Tables = Readonly<Record<string, Table>>;
 
-/** The rows of a table. */
+/** The type of a table's rows: `type Task = RowOf<typeof tasks>`. */
 export type RowOf<T> = T extends { readonly [types]?: { readonly row: infer R } } ? R : never;
-/** The primary keys of a table. */
+/** The type of a table's primary key: `type TaskId = KeyOf<typeof tasks>`. A composite key is a tuple. */
 export type KeyOf<T> = T extends { readonly [types]?: { readonly key: infer K } } ? K : never;
 /** The input type of a table's Standard Schema; `unknown` without one. */
 export type SchemaInputOf<T> = T extends { readonly [types]?: { readonly input?: infer W } } ? W : unknown;

@@ -12,9 +12,10 @@ import type { TablesWithUnknownFields } from './unknown-fields.js';
 import { checkMigrationSteps, type MigrationStep } from './migration-steps.js';
 
 /**
- * Migration steps for rows of older versions of a table, by the version that each step produces:
- * `{ tasks: { 2: (row) => … } }` converts rows of version 1 to version 2. The table's version is that of its last step,
- * or 1 without steps. Steps must be pure functions; the last one must return a row that is valid today.
+ * Migration steps that convert stored rows to a table's current definition, keyed by table and by the version that each
+ * step produces: `{ tasks: { 2: (row) => … } }` converts rows of version 1 to version 2. A table's version is the
+ * number of its last step, or 1 without steps. Steps must be pure functions, and the last step must return a row that
+ * is valid under the current definition.
  */
 export type Migrate<S extends Tables> = {
   readonly [N in keyof S]?: {

@@ -2,7 +2,7 @@ import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { isObject } from '../values/codec.js';
 import type { Row } from '../definitions/index-definition.js';
 
-/** What a migration step of an event gets to know about its batch. */
+/** The second argument of an event's migration step: the time and metadata of the batch that contains the event. */
 export interface EventOrigin {
   /** The commit time in milliseconds since 1970. */
   readonly at: number;

@@ -1,10 +1,10 @@
 import { MemoirError, show, type ErrorCode, type ErrorFields } from '../../platform/errors.js';
 import { isValidDate } from '../values/plain-data.js';
 
-/** The types of a key's parts. */
+/** A value that can be part of a primary key or an index key. */
 export type KeyPart = string | number | bigint | boolean | Date | null;
 
-/** A tuple of key parts; also the primary key of a table with a single key field. */
+/** A primary key or index key as a tuple of its parts. In this form, a key of a single field is `['t1']`. */
 export type Key = readonly KeyPart[];
 
 const enum Rank {

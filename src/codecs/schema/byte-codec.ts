@@ -3,11 +3,11 @@ import type { ByteWriter } from '../bytes/byte-writer.js';
 import type { Shape } from '../shapes/shape.js';
 
 /**
- * Encodes rows as bytes: `json` in the core, or `avro` from `memoir/avro`. The format of batches and snapshots around
- * the rows is the same for every codec.
+ * A storage format for rows: `json` from `memoir`, or `avro` from `memoir/avro`. It affects only the rows; the
+ * enclosing format of batches and snapshots is the same for every codec.
  */
 export interface ByteCodec {
-  /** Written to the headers of files, to tell which codec reads them. */
+  /** The codec's name. File headers record it, so that a reader knows which codec it needs. */
   readonly name: string;
   /**
    * Compiles the encoder and decoder of rows.
@@ -16,15 +16,17 @@ export interface ByteCodec {
    */
   coder(shape: Shape, namespace: string): RowCoder;
   /**
-   * Compiles a decoder that converts rows from the writer's shape to the reader's, by Avro's schema resolution rules.
-   * A row that does not fit is rejected. A store does not call it: it converts the rows of `coder` along its history.
+   * Compiles a decoder that converts rows from the writer's shape to the reader's, by Avro's schema resolution rules,
+   * and rejects rows that cannot be converted. Stores do not call this method: they decode rows with `coder` and
+   * convert them according to their own schema history.
    */
   resolver(writer: Shape, reader: Shape, namespace: string): RowReader;
 }
 
 /**
- * Reads a row. It throws a `ValueError` `Damaged` for malformed bytes, and does not read past their end. That of a
- * `resolver` throws a `ValueError` `SchemaIncompatible` for a row that does not fit the current shape.
+ * A function that decodes one row, and never reads past the end of its input. It throws a `ValueError` with the code
+ * `Damaged` for malformed bytes. A reader returned by `ByteCodec.resolver` also throws one with the code
+ * `SchemaIncompatible` for a row that does not fit the current shape.
  */
 export type RowReader = (from: ByteReader) => unknown;
 
@@ -35,14 +37,14 @@ export type RowReader = (from: ByteReader) => unknown;
 export interface RowCoder {
   /** The Avro schema with which an Avro tool can read the rows, as plain data. */
   readonly schema: unknown;
-  /** Throws a `ValueError` `RowInvalid` for a row that the codec cannot encode, and then writes nothing. */
+  /** Encodes a row. If the codec cannot encode it, writes nothing and throws a `ValueError` with code `RowInvalid`. */
   readonly write: (row: unknown, to: ByteWriter) => void;
   /**
-   * Writes a row as `write` does, and its canonical encoding, from which state hashes are computed, to another writer.
-   * Left out by codecs that cannot do so faster than in two steps.
+   * Encodes a row to `to` as `write` does, and also writes its canonical encoding, the input of state hashes, to
+   * `canonical`. An optional optimisation for codecs that can do both faster in one pass.
    */
   readonly writeWithCanonical?: (row: unknown, to: ByteWriter, canonical: ByteWriter) => void;
-  /** Reads the memory of rows that will be written next, all at once. Returns a number without a meaning. */
+  /** An optional optimisation: loads the rows that are written next into the CPU cache. Ignore the returned number. */
   readonly prefetch?: (rows: readonly unknown[]) => number;
   readonly read: RowReader;
 }

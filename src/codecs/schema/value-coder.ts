@@ -20,7 +20,8 @@ export interface ValueCoder<A, W = A> {
    */
   encode(value: W): Uint8Array;
   /**
-   * Decodes a value, which deep-equals the original, or what a Standard Schema has made of it.
+   * Decodes a value. The result deep-equals the encoded value; for a Standard Schema, the schema's output for it.
+   *
    * @throws `Damaged` for malformed bytes
    */
   decode(bytes: Uint8Array): A;
@@ -46,7 +47,7 @@ export interface ValueCoder<A, W = A> {
  * ```
  */
 export function valueCoder<C extends StandardSchema>(codec: C, bytes?: ByteCodec): ValueCoder<TypeOf<C>, WrittenOf<C>>;
-/** The same for an io-ts codec. */
+/** Creates an encoder and decoder for the values of an io-ts codec. */
 export function valueCoder<C extends Codec>(codec: C, bytes?: ByteCodec): ValueCoder<TypeOf<C>>;
 export function valueCoder(schema: Schema, bytes: ByteCodec = json): ValueCoder<unknown> {
   const { codec, validate = normalizerOf(codec) } = readSchema(schema);

@@ -7,8 +7,8 @@ import type { StandardSchema } from './standard-schema.js';
 import type { Schema } from './standard-types.js';
 
 /**
- * Tells memoir the fields of a Standard Schema whose library does not: one other than Zod 4, Valibot and ArkType that
- * has no Standard JSON Schema.
+ * Attaches a description of its fields to a Standard Schema that memoir cannot inspect. You need it only if the schema
+ * is not from Zod 4, Valibot or ArkType, and does not implement Standard JSON Schema.
  *
  * @param schema validates what is written
  * @param codec an io-ts codec of the schema's output, without its conditions

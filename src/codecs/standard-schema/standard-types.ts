@@ -2,7 +2,7 @@ import type { Input } from '../definitions/table-types.js';
 import type { Codec, TypeOf } from '../values/codec.js';
 import type { StandardSchema } from './standard-schema.js';
 
-/** What defines rows, events and other values: an io-ts codec, or a Standard Schema. */
+/** A runtime type for rows, events and other values: an io-ts codec or a Standard Schema. */
 export type Schema = Codec | StandardSchema;
 
 declare const input: unique symbol;
@@ -23,7 +23,10 @@ export type StandardInput<C> = C extends { readonly '~standard': { readonly type
 /** What callers pass to write an `R`: the input `W` of its Standard Schema, if it has one. */
 export type Written<R, W> = unknown extends W ? Input<R> : W;
 
-/** The type that callers pass for a schema, or for the result of `event`. */
+/**
+ * The type that you pass when you write a value of a schema or an `event`: `WrittenOf<typeof Task>`. For a Standard
+ * Schema, this is its input type, which can differ from the stored type, `TypeOf`.
+ */
 export type WrittenOf<C> = Written<TypeOf<C>, typeof input extends keyof C ? TakenBy<C> : StandardInput<C>>;
 
 type TakenBy<C> = C extends Takes<infer W> ? W : unknown;

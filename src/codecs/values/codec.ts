@@ -12,7 +12,7 @@ export interface Codec {
   readonly encode: (value: never) => unknown;
 }
 
-/** The type of a codec's values, or of the output of a Standard Schema. */
+/** The type of an io-ts codec's values, or of a Standard Schema's output: `type Task = TypeOf<typeof Task>`. */
 export type TypeOf<C> = C extends {
   readonly '~standard': { readonly types?: { readonly output: infer O } | undefined };
 }

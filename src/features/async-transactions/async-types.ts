@@ -12,8 +12,8 @@ import type {
 } from '../../txn/transaction-types.js';
 
 /**
- * The `tx` that the body of `transactAsync` gets. A `Transaction` is also one, so functions that take this type can be
- * used by both kinds of bodies. It has no `at`: the time of the batch is that of its commit.
+ * The `tx` argument of a `transactAsync` body. A `Transaction` is assignable to this type, so a function that takes it
+ * works in both kinds of transaction. It has no `at`, because the batch gets its time only when it commits.
  */
 export type AsyncTransaction<S extends Tables, E extends Events = NoEvents> = Writers<S> &
   AsyncTransactionTools &
@@ -22,13 +22,13 @@ export type AsyncTransaction<S extends Tables, E extends Events = NoEvents> = Wr
 /** Ids and random numbers for the body of `transactAsync`. */
 export interface AsyncTransactionTools {
   /**
-   * Returns the next number of a named sequence, starting at 1. It is taken at once, in a batch of its own, and never
-   * returned again: if the transaction fails, the sequence has a gap.
+   * Returns the next number of a named sequence, starting at 1. The number is committed immediately, in a separate
+   * batch, and is never reused: if the transaction fails, the sequence has a gap.
    *
    * @param options `atLeast`: the lowest number to return
    */
   nextId(name: string, options?: NextIdOptions): number;
-  /** Returns a random number in [0, 1), another one at each run of the body. */
+  /** Returns a random number in [0, 1). When the body is retried, it gets different numbers. */
   random(): number;
 }
 
@@ -40,15 +40,15 @@ export type AsyncBody<S extends Tables, A, E extends Events = NoEvents> = (
 /** Options of `transactAsync`: those of `transact`, and limits. */
 export interface AsyncTransactOptions<S extends Tables = Tables> extends TransactOptions<S> {
   /**
-   * How often the body may run again after a conflict (default: 10), and the longest wait before the first time
-   * (default: 2 ms). The longest wait doubles each time, up to a second; the actual one is random.
+   * Retries after a conflict. `times`: the maximum number of retries (default: 10). `firstMs`: the maximum delay before
+   * the first retry (default: 2 ms), which doubles with each retry, up to a second. The actual delay is random.
    */
   readonly retry?: { readonly times?: number; readonly firstMs?: number };
-  /** Ends the transaction with `WaitAborted`, for example after a time: `AbortSignal.timeout(5000)`. */
+  /** Aborts the transaction, which then rejects with `WaitAborted`. For a timeout: `AbortSignal.timeout(5000)`. */
   readonly signal?: Abort;
   /**
-   * Bytes of history that the transaction may keep beyond what the store retains, until it ends with `HistoryFull`.
-   * Default: the `pinnedBytesMax` of the store.
+   * The bytes of history that the transaction may pin beyond what the store retains. Above this limit, it rejects with
+   * `HistoryFull`. Default: the store's `pinnedBytesMax`.
    */
   readonly pinnedBytesMax?: number;
   /** The name of the transaction in `store.holders()` and in errors. Default: `transactAsync()`. */
@@ -57,19 +57,19 @@ export interface AsyncTransactOptions<S extends Tables = Tables> extends Transac
 
 export interface AsyncTransactMethod<S extends Tables, E extends Events> {
   /**
-   * Runs a body that may await as one transaction. Other writers never wait for it: it reads the state at its begin,
-   * and its own writes. If anything that it has read through `tx` has changed at its commit, it runs again. So the
-   * outcome is that of some order of all transactions. Keys and ranges without rows count as read, and so do unique
-   * keys, the positions of event streams, and the tables of projections.
+   * Runs an async function as one serializable transaction, with optimistic concurrency control. The body reads the
+   * state as of its start, plus its own writes, and never blocks other writers. If anything that it read through `tx`
+   * has changed when it commits, the body is run again. Reads include missing keys, empty ranges, unique keys, the
+   * positions of event streams, and the tables of projections.
    *
-   * A body may run several times, so what it does outside the store should bear repetition. What it reads or writes
-   * through the store itself is not part of the transaction.
+   * Because the body can run several times, its side effects should be safe to repeat. Reads and writes that use the
+   * store directly, instead of `tx`, are not part of the transaction.
    *
    * @param body reads and writes through `tx`; if it throws, nothing is written, and the promise rejects with the error
    * @param options those of `transact`, and `retry`, `signal`, `pinnedBytesMax`; see {@link AsyncTransactOptions}
    * @returns the batch, once it is in the log
-   * @throws (rejects) the errors of `transact`; `Conflict` with what has changed, if that happened in every run;
-   *   `HistoryFull` if the transaction kept too much history; `WaitAborted`, `StoreClosed`
+   * @throws (rejects) the errors of `transact`; `Conflict`, which names what changed, if every attempt had a conflict;
+   *   `HistoryFull` if the transaction pinned too much history; `WaitAborted`, `StoreClosed`
    *
    * @example
    * ```ts

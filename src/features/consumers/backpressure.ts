@@ -13,8 +13,8 @@ import { NetChanges } from '../../log/streams/net-changes.js';
 export type Policy = { readonly buffer: number } | 'latest' | 'coalesceByKey' | 'drop';
 
 /**
- * Slows down writers: the promise of a transaction resolves once fewer than n batches wait for the consumer. Only for
- * stores on a log, where a transaction returns a promise.
+ * A backpressure policy that slows down writers: the promise of a transaction resolves only once fewer than `block`
+ * batches are waiting for the consumer. Available only where `transact` returns a promise, with a durable log.
  */
 export interface Block {
   readonly block: number;
@@ -22,21 +22,21 @@ export interface Block {
 
 /** Several batches merged into the net changes between the state before the first and after the last. */
 export interface AnyCoalesced {
-  /** The first merged batch. */
+  /** The offset of the first merged batch. */
   readonly first: number;
-  /** The last merged batch; resume from this plus 1. */
+  /** The offset of the last merged batch. To resume, pass this offset plus 1 as `from`. */
   readonly offset: number;
-  /** The time of the last merged batch. */
+  /** The commit time of the last merged batch, in milliseconds since 1970. */
   readonly at: number;
   readonly changes: readonly AnyChange[];
 }
 
-/** Reports batches that a consumer missed while it was busy. Read the current state if they matter. */
+/** Tells a consumer with the policy `'drop'` which batches were skipped while its handler was busy. */
 export interface Gap {
   readonly marker: 'gap';
-  /** The first missed batch. */
+  /** The offset of the first skipped batch. */
   readonly first: number;
-  /** The last missed batch. */
+  /** The offset of the last skipped batch. */
   readonly offset: number;
 }
 

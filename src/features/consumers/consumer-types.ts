@@ -7,12 +7,15 @@ import type { StreamOptions } from '../../store/stream-options.js';
 import type { AnyCoalesced, Gap } from './backpressure.js';
 import type { Consumption } from './consumer.js';
 
-/** Several batches merged into one, with their net changes. */
+/** Several batches merged into the net change of each row, for a consumer with the policy `'coalesceByKey'`. */
 export interface Coalesced<S extends Tables> extends Omit<AnyCoalesced, 'changes'> {
   readonly changes: readonly Change<S>[];
 }
 
-/** What the handler of a consumer receives: batches, and the other items that its policy and options add. */
+/**
+ * The argument of a `consume` handler: a batch or, depending on the options, a {@link Coalesced}, a {@link Gap} or a
+ * {@link Marker}.
+ */
 export type Consumed<S extends Tables, E extends Events, P, M> =
   | Batch<S, E>
   | (P extends 'coalesceByKey' ? Coalesced<S> : never)
@@ -29,16 +32,19 @@ export interface ConsumeOptions<
 > extends StreamOptions<S, N, K> {
   /** What happens to batches that arrive while the handler is busy. */
   readonly policy: P;
-  /** Adds `caughtUp` and `reset` markers. Without them, a restore ends the consumer with `LineageChanged`. */
+  /**
+   * Also passes `caughtUp` and `reset` markers to the handler. Default: false, so restoring the store ends the consumer
+   * with `LineageChanged`.
+   */
   readonly markers?: M;
 }
 
 /** @typeParam Policies those that the store allows: with a durable log, `{ block: n }` makes writers wait */
 export interface ConsumeMethod<S extends Tables, E extends Events, Policies> {
   /**
-   * Calls a handler with one batch at a time, and waits for its promise before the next. The policy says what happens
-   * to batches that arrive in the meantime. If the handler throws or rejects, the consumer ends, and `onError` gets the
-   * error.
+   * Calls a handler for each batch, and awaits its result before the next call. The `policy` option decides what
+   * happens to batches that arrive in the meantime. If the handler throws or rejects, the consumer stops and the
+   * store's `onError` receives the error.
    */
   consume<N extends keyof S & string, const P extends Policies, M extends boolean = false>(
     handler: (item: Consumed<Pick<S, N>, E, P, M>) => unknown,
@@ -47,8 +53,12 @@ export interface ConsumeMethod<S extends Tables, E extends Events, Policies> {
 }
 
 export interface NamedConsumerMethods {
-  /** The named followers whose positions are stored with the log. */
+  /** Lists the named consumers, created by `follow({ name })`, with the positions that the log stores for them. */
   consumers(): readonly ConsumerPosition[];
-  /** Forgets a named follower, so that its batches can be removed. @throws (rejects) `OptionInvalid`, `StoreClosed` */
+  /**
+   * Deletes the stored position of a named consumer, so that the log stops keeping batches for it.
+   *
+   * @throws (rejects) `OptionInvalid`, `StoreClosed`
+   */
   removeConsumer(name: string): Promise<void>;
 }

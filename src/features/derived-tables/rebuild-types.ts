@@ -5,13 +5,13 @@ import type { Projection } from './definition/projection-types.js';
 
 /** Options of `rebuild`. */
 export interface RebuildOptions<O extends Tables = Tables> {
-  /** Length of a time slice, in ms, after which the event loop continues. Default: 8. */
+  /** How long the rebuild may run before it yields to the event loop, in ms. Default: 8. */
   readonly sliceMs?: number;
-  /** Aborts the rebuild. Nothing has changed then. */
+  /** Aborts the rebuild, which then rejects with `WaitAborted` and leaves the store unchanged. */
   readonly signal?: Abort;
   /**
-   * Called at the end with the rows that differ. Return true to replace the present tables; otherwise nothing changes.
-   * It must be synchronous, and must not write.
+   * Called when the new tables are built, with the rows that differ from the current tables. Return true to replace the
+   * tables, or false to leave them unchanged. It must be synchronous and must not write to the store.
    */
   readonly accept?: (changes: readonly Change<O>[]) => boolean;
 }
@@ -19,8 +19,9 @@ export interface RebuildOptions<O extends Tables = Tables> {
 /** The result of `rebuild`. */
 export interface Rebuilt<O extends Tables> {
   readonly projection: string;
-  /** The previous version; undefined if there was none. */
+  /** The projection's version before the rebuild; undefined if there was none. */
   readonly from: number | undefined;
+  /** The projection's version after the rebuild. */
   readonly to: number;
   /** The offset of the batch that replaced the tables. */
   readonly offset: number;
@@ -31,15 +32,15 @@ export interface Rebuilt<O extends Tables> {
 /** A store whose projections can be rebuilt. */
 export interface Rebuilding {
   /**
-   * Replaces the folds of one of the store's projections while the store is in use. New tables are built in time
-   * slices, from the log or from the rows as `from` says; then a single batch writes the rows that differ. To undo it,
-   * rebuild the previous version.
+   * Replaces one of the store's projections with a new version while the store stays in use. The new tables are built
+   * in time slices, from the log or from the current rows, depending on the projection's `from` option. A single batch
+   * then writes the rows that differ. To revert, call `rebuild` with the previous version.
    *
-   * @param projection the same name and tables, with other folds and another version
-   * @returns (a promise of) a report of the rows that differ
-   * @throws (rejects) `DefinitionInvalid`, `OffsetCompacted` if batches that it is built from are gone,
-   *   `ProjectionFailed`, `WaitAborted` if it was aborted or not accepted, and any error of `accept` or `transact`.
-   *   Nothing has changed then.
+   * @param projection the new version: the same name and tables, with different folds and a different `version`
+   * @returns a report of the rows that differ
+   * @throws (rejects) `DefinitionInvalid`; `OffsetCompacted` if the log lacks batches that the build needs;
+   *   `ProjectionFailed`; `WaitAborted` if the rebuild was aborted or not accepted; any error of `accept` or
+   *   `transact`. In all these cases, the store is unchanged.
    */
   rebuild<O extends Tables>(projection: Projection<O>, options?: RebuildOptions<O>): Promise<Rebuilt<O>>;
 }

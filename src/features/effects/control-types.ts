@@ -1,8 +1,8 @@
 import type { Meta } from '../../log/batch.js';
 
-/** An event that an effect has yet to handle. */
+/** An entry in an effect's outbox: an event that the effect has not yet handled successfully. */
 export interface Delivery {
-  /** The key that the handler gets. */
+  /** The delivery's idempotency key, which the handler receives as `context.key`. Pass it to `retry` or `skip`. */
   readonly key: string;
   /** The name of the effect. */
   readonly effect: string;
@@ -13,35 +13,51 @@ export interface Delivery {
     readonly stream: string | undefined;
     readonly position: number | undefined;
   };
-  /** When it was committed, in milliseconds since 1970. */
+  /** When the event was committed, in milliseconds since 1970. */
   readonly at: number;
   readonly meta: Meta;
-  /** Why it was given up, and when; undefined if it is due. */
+  /** Set if the effect has stopped retrying: when it stopped, after how many attempts, and the last error. */
   readonly parked: { readonly at: number; readonly attempts: number; readonly error: string } | undefined;
 }
 
-/** What the effects of a store have to do, and how to go on after failures and restores. */
+/** `store.effects`: lists the pending deliveries of effects, and resumes them after failures and restores. */
 export interface StoreEffects {
-  /** What is due for an effect, oldest first, or for all in turn. This includes what waits for a parked delivery. */
+  /**
+   * Lists the pending deliveries of an effect, oldest first; without an argument, those of every effect, one effect
+   * after another. Includes deliveries that are blocked behind a parked delivery.
+   */
   due(effect?: string): readonly Delivery[];
-  /** Deliveries that were given up, oldest first. The later ones of their streams wait for `retry` or `skip`. */
+  /**
+   * Lists the parked deliveries, oldest first: those that failed and are not retried automatically. A parked delivery
+   * blocks the later deliveries of its event stream until you call `retry` or `skip`.
+   */
   parked(effect?: string): readonly Delivery[];
-  /** Tries a parked delivery again, with as many attempts as a new one. @throws (rejects) `OptionInvalid` */
+  /**
+   * Retries a parked delivery, with its count of attempts reset.
+   *
+   * @throws (rejects) `OptionInvalid`
+   */
   retry(key: string): Promise<void>;
-  /** Removes a delivery that is parked or due. The later ones of its stream go on. @throws (rejects) `OptionInvalid` */
+  /**
+   * Discards a parked or pending delivery, which unblocks the later deliveries of its event stream.
+   *
+   * @throws (rejects) `OptionInvalid`
+   */
   skip(key: string): Promise<void>;
   /**
-   * Lets an effect go on after the store was restored, or opened from a copy of its files. Until then it waits, because
-   * what is due in the older state may have been delivered since, or be delivered by the original.
+   * Resumes an effect after the store was restored, or opened from a copy of its files. The effect is paused until
+   * then, because the deliveries pending in the older state may already have been made, or may still be made by the
+   * original store.
    *
-   * @param effect its name
-   * @param options `from`: the events to deliver: `earliest` for all that are due, `latest` for none of them, or those
-   *   from a time on. Deliveries that are repeated have the same keys as the first time.
-   * @throws (rejects) `OptionInvalid` if the effect is not waiting
+   * @param effect the name of the effect
+   * @param options `from`: which pending events to deliver: `earliest` for all, `latest` for none, or a Date for those
+   *   from that time on. A repeated delivery has the same key as the first time.
+   * @throws (rejects) `OptionInvalid` if the effect is not paused
    */
   resume(effect: string, options: { readonly from: 'earliest' | 'latest' | Date }): Promise<void>;
   /**
-   * Resolves when nothing is due but what waits for a parked delivery or for a newer release. For tests and scripts.
+   * Resolves when no deliveries are pending, apart from those blocked behind a parked delivery and those that only a
+   * newer release of your application can handle. For tests and scripts.
    *
    * @throws (rejects) `LineageChanged` if an effect waits for `resume`; `StoreClosed`
    */

@@ -1,11 +1,14 @@
 import type { DomainEvent, Events } from '../../codecs/definitions/event-types.js';
 import type { Meta } from '../../log/batch.js';
 
-/** What the handler of an effect gets besides the event. */
+/** The second argument of an effect's handler. */
 export interface EffectContext {
-  /** The same in all attempts for this event, and no other. Receivers can ignore a key that they have had. */
+  /**
+   * An idempotency key: unique to this delivery, and the same in every attempt. Pass it to the receiving service, so
+   * that the service can ignore duplicates.
+   */
   readonly key: string;
-  /** Aborts when the store closes, or when another process takes over. */
+  /** Aborted when the store closes, or when another process takes over the effect. */
   readonly signal: AbortSignal;
   /** 1 for the first attempt since the store was opened, then 2, 3 … */
   readonly attempt: number;
@@ -15,25 +18,28 @@ export interface EffectContext {
   readonly meta: Meta;
 }
 
-/** How often a handler that throws or rejects is called again, and after which time. */
+/** The retry policy for an effect handler that throws or rejects: exponential backoff with jitter. */
 export interface EffectRetry {
-  /** Further attempts before the delivery is parked. Default: 100, which takes about three days. */
+  /** The number of retries before the delivery is parked. Default: 100, about three days with the default delays. */
   readonly times?: number;
-  /** The longest wait before the first of them, in ms. It doubles each time. Default: 1000. */
+  /**
+   * The maximum delay before the first retry, in ms. It doubles with each retry; the actual delay is a random 50 to
+   * 100% of it. Default: 1,000.
+   */
   readonly firstMs?: number;
-  /** The longest wait, in ms. Default: an hour. */
+  /** The upper limit of the delay between retries, in ms. Default: one hour. */
   readonly maxMs?: number;
-  /** Returns false for an error that would occur again, to park the delivery at once. Default: always true. */
+  /** Decides whether to retry after an error. Return false to park the delivery immediately. Default: always retry. */
   readonly when?: (error: unknown) => boolean;
 }
 
 /** Options of `effects`. */
 export interface EffectOptions<E extends Events> {
-  /** Unique in the store. It is stored with what is due, and part of all keys, so it must not change. */
+  /** The name of the effect, unique in the store. Do not change it: pending deliveries and their keys contain it. */
   readonly name: string;
   /** The event types to handle, as in the `events` of the store. */
   readonly events: E;
-  /** What to do for an event, by its type. A delivery is over when the returned promise has resolved. */
+  /** The handlers, by event type. A delivery is complete when the handler's promise resolves. */
   readonly on: NoInfer<{
     readonly [N in keyof E & string]?: (event: DomainEvent<Pick<E, N>>, context: EffectContext) => unknown;
   }>;

@@ -23,12 +23,12 @@ const OPTIONS = ['name', 'events', 'on', 'retry', 'concurrency'];
 const RETRY_OPTIONS = ['times', 'firstMs', 'maxMs', 'when'];
 
 /**
- * Defines what to do outside the store when events are emitted, such as sending mail. Each event is delivered at least
- * once, also after a crash, and never before its transaction is in the log. What is due is stored in the same batch as
- * the event: while a receiver is down, the store goes on, and attempts are repeated.
+ * Defines side effects of events, such as sending mail, with a transactional outbox. Each event is delivered to its
+ * handler at least once, even after a crash, and only after its transaction is in the log. The pending delivery is
+ * stored in the same batch as the event, so transactions continue while a receiver is down, and the handler is retried.
  *
- * Events of one stream are handled one after the other, in their order; others at the same time. Since a crash can
- * repeat a delivery, pass the `key` on to a receiver that ignores keys it has had.
+ * Events of the same stream are handled one at a time, in order; other events are handled concurrently. A crash can
+ * repeat a delivery, so pass the `key` to the receiver as an idempotency key.
  *
  * @param options the name, the events and their handlers, `retry` and `concurrency`; see {@link EffectOptions}
  * @returns the definition, for `createStore({ effects: […] })` and `openStore`

@@ -23,14 +23,15 @@ export interface OutboxReaderParts {
 export interface EffectStats {
   readonly name: string;
   /**
-   * `running` in this process; `standby` if another process runs it, if this store only reads, or if its program does
-   * not define the effect; `waiting` for `store.effects.resume`, after the store was restored or copied.
+   * `running`: this process runs the effect. `standby`: another process runs it, this store is read-only, or this
+   * application does not define the effect. `waiting`: the store was restored or copied, and the effect is paused until
+   * you call `store.effects.resume`.
    */
   readonly state: 'running' | 'standby' | 'waiting';
-  /** Deliveries that are neither over nor parked. */
+  /** The number of pending deliveries, not counting parked ones. */
   readonly due: number;
   readonly parked: number;
-  /** The time of the oldest event that is due, in milliseconds since 1970. */
+  /** The commit time of the oldest pending event, in milliseconds since 1970; undefined if there is none. */
   readonly oldest: number | undefined;
 }
 

@@ -7,7 +7,7 @@ import type { Holder } from '../../projections/history/pins.js';
 /** The row that `erase` erases. */
 export interface ErasedRow<S extends Tables, N extends keyof S & string> {
   readonly table: N;
-  /** The primary key. The row may be deleted already: then its history is erased. */
+  /** The primary key. If the row has already been deleted, its history is erased. */
   readonly key: KeyOf<S[N]>;
 }
 
@@ -19,27 +19,29 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
    */
   readonly fields?: { readonly [F in keyof RowOf<S[N]>]?: RowOf<S[N]>[F] | undefined };
   /**
-   * The texts to replace in all events, `meta` and ids, also where personal fields are declared or other rows have
-   * them. Default: the old texts of the erased fields, as far as they can be told from those of other rows.
+   * Strings to replace in all events, `meta` and transaction ids, even where personal fields are declared or other rows
+   * contain the same string. Default: the old string values of the erased fields, where they can be distinguished from
+   * the values of other rows.
    */
   readonly texts?: readonly string[];
-  /** Describes the erasure, as for `transact`. `erases` is added. */
+  /** Metadata for the batch of the erasure, as in `transact`. The store adds the property `erases`. */
   readonly meta?: Meta;
-  /** True to change nothing. The receipt then says what would change now, and has a `preview`. */
+  /** Changes nothing, and returns a receipt of what would change, with a `preview`. Default: false. */
   readonly dryRun?: boolean;
 }
 
-/** A place with an old text that may or may not be about the erased row. */
+/** An occurrence of an erased string that `erase` could not attribute to the erased row with certainty. */
 export interface ErasureDoubt {
-  /** The batch. */
+  /** The offset of the batch that contains the string. */
   readonly offset: number;
-  /** The data of an event, the name of its stream, or the `meta` or id of the batch. */
+  /** Where the string occurs: in an event's data, in the name of an event stream, or in the batch's `meta` or id. */
   readonly place: 'event' | 'stream' | 'meta' | 'id';
   /** The type of the event. */
   readonly event?: string;
   /**
-   * `shared`: another row has or had the same text. `spared`: it is part of a value of another row. `short`: it is too
-   * short to be recognised. `undeclared`: the data declare their personal fields, and the text is not in one of them.
+   * Why the match is uncertain. `shared`: another row has or had the same string. `spared`: the string is part of a
+   * value of another row. `short`: the string is too short to be recognised. `undeclared`: the data declare their
+   * personal fields, and the string is in another field.
    */
   readonly reason: 'shared' | 'spared' | 'short' | 'undeclared';
   /** True if the text was replaced, because the data seem to be about the row. */
@@ -48,21 +50,27 @@ export interface ErasureDoubt {
 
 /** What `erase` has changed. */
 export interface ErasureReceipt {
-  /** The batch that erased the row; in a dry run, the next offset. */
+  /** The offset of the batch that erased the row; in a dry run, the offset that this batch would have. */
   readonly offset: number;
   readonly at: number;
-  /** The earlier batches from which values were erased, ascending. Rows of `refolded` projections do not count. */
+  /**
+   * The offsets of the earlier batches from which values were erased, in ascending order. Changes to the rows of
+   * `refolded` projections are not counted.
+   */
   readonly batches: readonly number[];
-  /** The projections of the store that were folded again. */
+  /** The names of the projections that were recomputed from the erased history. */
   readonly refolded: readonly string[];
   /**
-   * The projections that could not be folded again, also those that follow the store. Their rows were searched for the
-   * old texts, which may have changed too much or too little.
+   * The names of the projections that could not be recomputed, including those started with `store.project`. Their rows
+   * were searched for the erased strings instead, which may have replaced too much or too little.
    */
   readonly searched: readonly string[];
-  /** Where the search for old texts was unsure, by offset; at most 1,000 for each reason. */
+  /** The uncertain matches of erased strings, ordered by offset; at most 1,000 for each reason. */
   readonly unsure: readonly ErasureDoubt[];
-  /** Only in a dry run: the first 1,000 of `batches`, as they are and as they would be apart from `refolded`. */
+  /**
+   * Only in a dry run: the first 1,000 of `batches`, before and after the erasure. `after` does not reflect the
+   * recomputation of the `refolded` projections.
+   */
   readonly preview?: readonly {
     readonly before: Batch<Tables, CodecEvents>;
     readonly after: Batch<Tables, CodecEvents>;
@@ -70,29 +78,29 @@ export interface ErasureReceipt {
   /** The files of the log that were written again, and those that were removed. */
   readonly files: RewrittenFiles;
   /**
-   * Rows with one of the old texts in fields that were not erased, also of tables that are no longer defined, and rows
-   * that once referred to the erased one and stay; at most 1,000.
+   * Rows to review by hand, at most 1,000: those that contain an erased string in a field that was not erased, even in
+   * tables that are not defined any more, and remaining rows that once referenced the erased row.
    */
   readonly remaining: readonly { readonly table: string; readonly key: unknown }[];
   /** Open views of older states, which show the old values until they are closed. */
   readonly holders: readonly Holder[];
-  /** Where else the values may be, in words. */
+  /** Descriptions of other places that may still hold the values, and that `erase` cannot change. */
   readonly notReached: readonly string[];
 }
 
 export interface EraseMethod<S extends Tables> {
   /**
-   * Erases a row, or fields of it, from the present state and the whole history, as a law may demand for the data of a
-   * person: also from events, `meta`, ids, projections, and the files of the log. Transactions and followers go on
-   * meanwhile.
+   * Erases a row, or some of its fields, from the current state and from all history, for example to delete a person's
+   * data on request. The values are also removed from events, `meta`, transaction ids, projections and the log's files.
+   * Transactions and followers continue during the erasure.
    *
    * @param row the table and the primary key
-   * @param options the new values of the erased fields, and more; see {@link EraseOptions}
-   * @returns what was changed, and where old values may still be, once the log has no byte of them
-   * @throws (rejects) `RowNotFound` if fields of a deleted row are to be erased; the errors of `transact`;
-   *   `SchemaIncompatible` if a migration step would bring a value back, or if an older definition does not allow a new
-   *   one; `Conflict` if the row keeps changing; `DefinitionInvalid` for wrong personal fields;
-   *   `OptionInvalid` also if the log cannot be rewritten
+   * @param options the replacement values of the erased fields, and other settings; see {@link EraseOptions}
+   * @returns once the values are gone from the log, a receipt of what was changed and where old values may remain
+   * @throws (rejects) `RowNotFound` if `fields` is given for a deleted row; the errors of `transact`;
+   *   `SchemaIncompatible` if a migration step would bring a value back, or if an older definition does not allow a
+   *   replacement value; `Conflict` if the row keeps changing; `DefinitionInvalid` for an invalid declaration of
+   *   personal fields; `OptionInvalid` for invalid options, or if the log cannot be rewritten
    *
    * @example
    * ```ts

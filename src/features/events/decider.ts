@@ -6,34 +6,40 @@ import type { Emitter } from '../../txn/transaction-types.js';
 import { checkStreamPosition } from './stream-expectation.js';
 import { TransactionStream } from './stream-state/transaction-stream.js';
 
-/** A domain event that has not been emitted yet: its type and data. */
+/** The type of an event before it is emitted, `{ type, data }`, as a decider returns it: `FactOf<typeof events>`. */
 export type FactOf<E extends Events> = {
   readonly [N in keyof E & string]: { readonly type: N; readonly data: WrittenOf<E[N]> };
 }[keyof E & string];
 
-/** A fact of any type. */
+/** An event of any type before it is emitted; see {@link FactOf}. */
 export interface AnyFact {
   readonly type: string;
   readonly data: unknown;
 }
 
-/** Business logic as three pure functions: which events follow from a command, given the events so far. */
+/**
+ * The business logic of an event stream as three pure functions, which decide what events a command produces. `S` is
+ * the type of the state, `C` of the commands, and `F` of the events.
+ */
 export interface Decider<S, C, F extends AnyFact> {
   /** Returns the state of a stream without events. */
   readonly initialState: () => S;
   /** Returns the state after an event. It must not throw or modify the old state. */
   readonly evolve: (state: S, event: F) => S;
-  /** Returns the events that follow from a command: one, several or none. It throws to reject the command. */
+  /** Returns the events that a command produces: one, several or none. Throw an error to reject the command. */
   readonly decide: (command: C, state: S) => F | readonly F[];
 }
 
 /** Options of `decideOn`. */
 export interface DecideOptions<S> {
-  /** What the stream must be like, for example the last position that the caller knows; else `Conflict`. */
+  /**
+   * The expected last position of the stream, or `'absent'` or `'exists'`. If the stream does not match, `decideOn`
+   * throws `Conflict`. Default: no check.
+   */
   readonly expect?: StreamExpectation['is'];
   /**
-   * A saved state and the position it belongs to: only later events are read. With it, older events may have been
-   * removed by retention.
+   * A saved state and the stream position at which it was saved. Only later events are read, so the call works even if
+   * retention has removed the earlier ones. Default: the state is computed from the whole stream.
    */
   readonly from?: { readonly position: number; readonly state: S };
 }
@@ -42,9 +48,9 @@ export interface DecideOptions<S> {
 export interface Decided<S, E extends Events> {
   /** The emitted events, in order. */
   readonly events: readonly DomainEvent<E>[];
-  /** The state after them. */
+  /** The decider's state after the emitted events. */
   readonly state: S;
-  /** The last position of the stream after them. */
+  /** The last position of the stream after the emitted events. */
   readonly position: number;
 }
 

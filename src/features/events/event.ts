@@ -22,7 +22,9 @@ export interface EventCodec<D, W = unknown> extends Codec, Takes<W> {
 export interface EventOptions<D> {
   /** Former names of the type. */
   readonly aliases?: readonly string[];
-  /** By field, or by a path such as `address.zip`: its former names, and its default for data written without it. */
+  /**
+   * Former names and defaults of fields, for reading older events. The keys are field names or paths (`address.zip`).
+   */
   readonly fields?: NoInfer<
     { readonly [F in keyof D & string]?: FieldNotes<Input<D[F]>> } & NestedNotes<keyof D & string>
   >;
@@ -32,8 +34,9 @@ export interface EventOptions<D> {
    */
   readonly migrate?: { readonly [version: number]: (data: never, batch: EventOrigin) => unknown };
   /**
-   * Which fields are personal, and whose they are; a list if they belong to several persons, and an empty one if there
-   * are none. `erase` then replaces exactly these. Default: it searches the data for old texts.
+   * Declares which fields hold personal data, and whose; `erase` then replaces exactly these fields. Pass a list if
+   * they belong to several people, or an empty list if there are none. Default: `erase` searches the event's data for
+   * the erased strings.
    */
   readonly personal?: NoInfer<PersonalFields<D> | readonly PersonalFields<D>[]>;
 }

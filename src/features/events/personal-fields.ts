@@ -8,15 +8,15 @@ export interface PersonalFields<D> {
   /** The table that has the person's row. */
   readonly table: string;
   /**
-   * The field, or fields, with the primary key of that row. Or a pure function that returns the key, and undefined if
-   * the data are about nobody.
+   * The field, or fields, that hold the primary key of the person's row. Or a pure function that returns the key, or
+   * undefined if the data do not belong to a person.
    */
   readonly key: (keyof D & string) | readonly (keyof D & string)[] | ((data: D, stream: string | undefined) => unknown);
   /** The personal fields, with the values that replace them; undefined removes an optional field. */
   readonly fields: { readonly [F in keyof D & string]?: Input<D[F]> | undefined };
   /**
-   * For an erasure of single fields of the row: the field of the row that each personal field is erased with. Default:
-   * the one of the same name.
+   * Maps each personal field to a field of the person's row: when `erase` erases only some fields of the row, it
+   * replaces the personal fields that map to them. Default: the row's field of the same name.
    */
   readonly from?: { readonly [F in keyof D & string]?: string };
 }

@@ -33,12 +33,12 @@ const VERSION_MAX = 2 ** 16;
 const storedTables = new WeakSet<Table>();
 
 /**
- * Creates the definitions of tables and events from the schema in a log's files, to read the log without the program
- * that wrote it. They have no indexes and no projections, so a log cannot be opened for writing with them.
+ * Creates table and event definitions from the schema stored in a log's files, so that you can read the log without the
+ * application that wrote it. The definitions have no indexes or projections, and work only for read-only access to a
+ * log. Rows and events from before a migration step appear as they were written, because files do not store the steps.
  *
- * @param schemas the text that `describeSchema` returns, or the `files` that `inspect` of a log gives. Of several,
- *   oldest first, the definitions fit the data of all. Files know what was renamed and dropped; texts alone do not.
- *   Rows and events from before a migration step are shown as they were written: only their program has the steps.
+ * @param schemas the text that `describeSchema` returns, or the `files` that a log's `inspect` reports. Given several,
+ *   oldest first, the definitions fit the data of all of them. Only files record renames and drops.
  * @throws `Damaged` if a text is not a schema; `SchemaIncompatible` if the primary key of a table has changed
  *
  * @example

@@ -8,29 +8,29 @@ import type { HistoryRange, RowChange } from '../../store/store-types.js';
 
 /** The batches to step through. If `from` is after `to`, they come newest first. */
 export interface StepsRange {
-  /** The first batch. Default: the oldest of those that `keep` allows in memory. */
+  /** The offset of the first batch. Default: the oldest batch that `keep` retains in memory. */
   readonly from?: number | Position;
-  /** The last batch, inclusive. Default: the newest one at the time of the call. */
+  /** The offset of the last batch, inclusive. Default: the head at the time of the call. */
   readonly to?: number | Position;
 }
 
-/** A batch, and a view of the state after it, which is closed when the loop goes on. */
+/** One item of `store.steps`: a batch, and a view of the state after it. The next iteration closes the view. */
 export interface Step<S extends Tables, E extends Events = NoEvents> {
   readonly batch: Batch<S, E>;
   readonly view: View<S>;
 }
 
-/** The first state for which a condition holds. */
+/** The result of `firstWhere`: the first state in which the condition is true. */
 export interface FirstState<S extends Tables, E extends Events = NoEvents> {
   readonly offset: number;
   /**
-   * The batch that made the condition true; undefined if it held already in the first state that was searched, so that
-   * it may have held before.
+   * The batch that made the condition true. Undefined if the condition was already true in the first state searched, in
+   * which case it may have become true earlier.
    */
   readonly batch: Batch<S, E> | undefined;
 }
 
-/** Options of the methods that read the past in time slices. */
+/** Options of the asynchronous methods that read history, such as `asOfAsync`. */
 export interface ReadOptions {
   /** Ends the read, which then rejects with `WaitAborted`. */
   readonly signal?: Abort;
@@ -39,47 +39,52 @@ export interface ReadOptions {
 /** Reads of the whole retained history. */
 export interface PastMethods<S extends Tables, E extends Events> {
   /**
-   * The offset of the oldest batch that is retained; 1 if no history was deleted. It is below `floor` only in logs that
-   * processes share, whose older batches are read by `follow` and by the methods whose names end with `Async`.
+   * The offset of the oldest retained batch; 1 if no history was deleted. It is lower than `floor` only with a shared
+   * log, whose older batches can be read only by `follow` and by the methods whose names end in `Async`.
    */
   readonly retainedFrom: number;
-  /** The offset of the newest erasure; 0 if there is none. A copy of an earlier state may hold erased values. */
+  /** The offset of the latest erasure; 0 if there is none. Copies of earlier states may contain erased values. */
   readonly lastErasure: number;
   /**
-   * As `asOf`, but rebuilds an old state in time slices, while the store remains in use.
-   * @throws (rejects) as `asOf`, and `WaitAborted`
+   * Like `asOf`, but reconstructs an old state in time slices, so that it does not block the event loop.
+   *
+   * @throws (rejects) the errors of `asOf`, and `WaitAborted`
    */
   asOfAsync(point: number | Date | Position, options?: { readonly label?: string } & ReadOptions): Promise<View<S>>;
-  /** As `diff`, in time slices. */
+  /** Like `diff`, but works in time slices, so that it does not block the event loop. */
   diffAsync(from: number | Position, to: number | Position, options?: ReadOptions): Promise<readonly Change<S>[]>;
   /**
-   * Steps through history: `for (const { batch, view } of store.steps({ from, to }))`, oldest first, or newest first if
-   * `from` is after `to`. Each view is closed when the loop goes on. A step takes time in proportion to its batch, not
-   * to the state; only the first one beyond the row versions in memory reconstructs a state, as `asOf` does.
-   * @throws `OffsetCompacted`, also while stepping if retention overtakes it, `OffsetInFuture`, `LineageChanged`
+   * Iterates over batches, each with a view of the state after it: `for (const { batch, view } of store.steps())`. The
+   * order is oldest first, or newest first if `from` is after `to`. Each iteration closes the previous view. The cost
+   * of a step depends on the size of its batch, not of the state; only the first step outside the row versions in
+   * memory reconstructs a state, as `asOf` does.
+   *
+   * @throws `OffsetCompacted`, also during iteration if retention removes the next batch; `OffsetInFuture`,
+   *   `LineageChanged`
    */
   steps(range?: StepsRange): Iterable<Step<S, E>>;
-  /** As `steps`, in time slices, for `for await`. Without `from`, it begins at `retainedFrom`. */
+  /** Like `steps`, but for `for await`, and without blocking the event loop. `from` defaults to `retainedFrom`. */
   stepsAsync(range?: StepsRange & ReadOptions): AsyncIterable<Step<S, E>>;
   /**
-   * Finds the first state for which a condition holds, such as `(db) => db.users.has('u1')`. It reads every batch from
-   * there on, but evaluates the condition again only if a batch has changed something that it read.
+   * Searches history for the first state in which a condition is true, such as `(db) => db.users.has('u1')`. It reads
+   * every batch from `from` on, but re-evaluates the condition only after batches that changed data the condition read.
    *
-   * @param condition a query; any truthy result counts. It can read only its own view.
-   * @param options `from`: the first state to search. Default: that before the batches which `keep` allows in memory
-   * @returns undefined if it holds for no state up to the head
+   * @param condition a query that reads only the view passed to it; any truthy result counts as true
+   * @param options `from`: the first state to search. Default: the state before the oldest batch that `keep` retains in
+   *   memory
+   * @returns the offset and its batch; undefined if the condition is false in every state up to the head
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `LazyResult`, `UntrackedRead`
    */
   firstWhere(
     condition: (view: View<S>) => unknown,
     options?: { readonly from?: number | Position },
   ): FirstState<S, E> | undefined;
-  /** As `firstWhere`, in time slices. Without `from`, it begins before `retainedFrom`. */
+  /** Like `firstWhere`, but does not block the event loop. By default, it starts at the state before `retainedFrom`. */
   firstWhereAsync(
     condition: (view: View<S>) => unknown,
     options?: { readonly from?: number | Position } & ReadOptions,
   ): Promise<FirstState<S, E> | undefined>;
-  /** As `history`, in time slices. Without `from`, it begins at `retainedFrom`. */
+  /** Like `history`, but does not block the event loop. `from` defaults to `retainedFrom`. */
   historyAsync<N extends keyof S & string>(
     table: N,
     key: KeyOf<S[N]>,

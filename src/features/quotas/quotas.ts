@@ -5,9 +5,9 @@ import type { Engine } from '../../projections/tables/engine.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { TransactionRunner } from '../../txn/transaction-runner.js';
 
-/** How much of a limit is used, including transactions that wait for the log. */
+/** The usage of one of the `limits` of a store or table, including transactions that are not yet in the log. */
 export interface QuotaStats {
-  /** Undefined for a limit of the whole store. */
+  /** The table that the limit applies to; undefined for a limit of the whole store. */
   readonly table: string | undefined;
   readonly unit: 'rows' | 'bytes';
   readonly limit: number;

@@ -14,19 +14,21 @@ import { show } from '../../platform/errors.js';
 import { lostInBranches } from './branch-changes.js';
 
 /**
- * What becomes of the release before. `safe`: it works, and loses nothing. `limited`: it works within the limit that
- * the `note` names. `unsafe`: it is refused, or finds data gone.
+ * How a change affects the previous release of your application. `safe`: that release works and loses no data.
+ * `limited`: it works with the restriction that the change's `note` describes. `unsafe`: it cannot use the log, or
+ * finds data missing.
  */
 export type Safety = 'safe' | 'limited' | 'unsafe';
 
-/** One thing that a release changes. */
+/** One difference between a new release of your application and the previous release, as `planRelease` reports it. */
 export interface ReleaseChange {
-  /** Such as `renames the field users.tel to phone`. */
+  /** The change in words, such as `renames the field users.tel to phone`. */
   readonly description: string;
-  /** If the release before is deployed again. */
+  /** How safe it is to roll back to the previous release after this change. */
   readonly goingBack: Safety;
-  /** If it runs at the same time, on a shared log or as a read-only store. */
+  /** How safe it is to run the previous release at the same time, on a shared log or as a read-only store. */
   readonly overlapping: Safety;
+  /** The restriction or consequence of the change, in words. */
   readonly note?: string;
 }
 

@@ -24,9 +24,9 @@ export type SchemaChangesParts = ProjectionParts & ReferenceParts & QuotaParts &
 
 /** Options of `addIndex`. */
 export interface AddIndexOptions {
-  /** Length of a time slice, in ms, after which the event loop continues. Default: 8. */
+  /** How long the build may run before it yields to the event loop, in ms. Default: 8. */
   readonly budgetMs?: number;
-  /** Aborts the build. The store is then as it was before. */
+  /** Aborts the build: `addIndex` rejects with `WaitAborted` and leaves the store unchanged. */
   readonly signal?: Abort;
 }
 

@@ -7,14 +7,16 @@ import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import { inSlices, SLICE_MS, type Scheduler } from '../../platform/time-slices.js';
 import type { PinnedView } from '../../projections/views/view.js';
 
+/** Options of a snapshot's `toBytes` and `chunks`. */
 export interface SnapshotOptions {
   /** The longest time, in ms, that the work may block the event loop; 8 by default. */
   readonly sliceMs?: number;
 }
 
 /**
- * The state at one offset, to be encoded. Creating one costs almost nothing: it keeps a view open, and reads it in
- * slices during encoding, while the store continues to work. It can be encoded once; this, or `close`, closes the view.
+ * The state of a store at one offset, ready to be encoded as bytes; returned by `store.snapshot()`. Creating it copies
+ * nothing: it keeps a view open and reads it in time slices during encoding, while the store stays in use. A snapshot
+ * can be encoded only once. Encoding it, or calling `close`, releases the view.
  *
  * @example
  * ```ts

@@ -12,6 +12,7 @@ import { verifySnapshotBytes, type VerifyingSink } from '../../log/format/snapsh
 import { inSlices, type Scheduler } from '../../platform/time-slices.js';
 import { sliceMsOf, type SnapshotOptions } from './snapshot.js';
 
+/** Options of `readSnapshot`. */
 export interface ReadSnapshotOptions extends SnapshotOptions {
   /** The codec that the snapshot was written with, if not JSON: `avro` from `memoir/avro`. */
   readonly codec?: ByteCodec;
@@ -26,7 +27,7 @@ export interface VerifyOptions {
   readonly sinkFor?: (schema: StoreSchema) => VerifyingSink | undefined;
 }
 
-/** A snapshot without damage or contradictions, which `createStore` and `openStore` accept. */
+/** A snapshot that `readSnapshot` has checked. Pass it to `createStore`, `openStore` or `restore`. */
 export interface VerifiedSnapshot {
   /** The offset of the last batch in this state. */
   readonly offset: number;

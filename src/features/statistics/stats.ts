@@ -15,19 +15,22 @@ import type { TableState } from '../../projections/tables/table-state.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { WriteMetrics } from './write-metrics.js';
 
+/** A reader that pins history, with `ageMs`, the time since it was opened. */
 export interface PinStats extends Holder {
   readonly ageMs: number;
 }
 
 /** The size of an index. */
 export interface IndexStats {
-  /** Entries of the tree, including those of the running transaction and of batches that are not durable yet. */
+  /**
+   * The number of index entries, including those of the running transaction and of batches that are not durable yet.
+   */
   readonly entries: number;
   /** Bytes of the tree and the hash table of the newest state; the size of separately stored keys is estimated. */
   readonly bytes: number;
-  /** Entries that the newest state no longer has, kept for views of older states. */
+  /** The number of removed entries that are kept for views of older states. */
   readonly past: number;
-  /** Bytes of those entries: an estimated 128 per indexed entry, plus the capacity of the buffer for new ones. */
+  /** Bytes of the `past` entries: an estimated 128 per indexed entry, plus the capacity of the buffer for new ones. */
   readonly pastBytes: number;
 }
 
@@ -35,7 +38,7 @@ export interface IndexStats {
 export interface TableStats<I extends string = string> {
   /** Rows at the head. */
   readonly rows: number;
-  /** Overwritten row versions, including absent rows, kept for views of older states. */
+  /** The number of old row versions kept for views of older states, including versions that mark a row as absent. */
   readonly past: number;
   /** Bytes of the structures that locate and version rows. The rows themselves are objects, which are not measured. */
   readonly bytes: number;
@@ -56,7 +59,7 @@ export interface StoreStats<S extends Tables = Tables> {
   readonly history: HistoryStats;
   /** Readers that prevent history from being reclaimed, oldest first. */
   readonly pins: readonly PinStats[];
-  /** Bytes of batches that are kept only for those readers; above `pinnedBytesMax`, writes are refused. */
+  /** Bytes of batches that are kept only for `pins`. Above `pinnedBytesMax`, writes fail with `HistoryFull`. */
   readonly pinnedBytes: number;
   readonly subscribers: readonly Subscriber[];
   /** Indexes that are being built. */
@@ -67,13 +70,13 @@ export interface StoreStats<S extends Tables = Tables> {
   readonly liveQueries: { readonly open: number; readonly runs: number };
 }
 
-/** What a log outside the process retains. */
+/** How much history a durable log retains in its storage. */
 export interface StoredLogStats {
-  /** As `store.retainedFrom`. */
+  /** The offset of the oldest retained batch, the same as `store.retainedFrom`. */
   readonly from: number;
-  /** The size of its batches. Only for folders. */
+  /** The size of the stored batches, in bytes. Only with `fileLog`. */
   readonly bytes?: number;
-  /** The free and the total bytes of the disk, as of the last MiB that was written. Only for the writer of a folder. */
+  /** The free and total space of the disk, in bytes, as of the last MiB written. Only for the writer of a `fileLog`. */
   readonly disk?: { readonly free: number; readonly total: number };
 }
 
@@ -81,33 +84,33 @@ export interface StoredLogStats {
 export interface WriteStats {
   readonly batches: number;
   readonly changes: number;
-  /** Bytes written to the log; for a log in memory, estimated as in `log`. */
+  /** Bytes written to the log. For a store in memory, an estimate, computed like `StoreStats.log.bytes`. */
   readonly bytes: number;
-  /** Bytes that wait for the log; above `pendingBytesMax`, transactions are refused. */
+  /** Bytes waiting to be written to the log. Above `pendingBytesMax`, transactions fail with `PendingFull`. */
   readonly pendingBytes: number;
-  /** The number of failed transactions for each error code; `other` for errors that the program itself has thrown. */
+  /** The number of failed transactions, by error code. Errors thrown by your own code are counted under `other`. */
   readonly refused: Readonly<Record<string, number>>;
   /**
-   * How long `transact` took, until the log had the batch. In memory, one transaction in 127 is measured, since reading
-   * the clock would take a tenth of the time of each.
+   * The durations of transactions, from the call of `transact` until the batch was in the log. A store in memory
+   * samples one transaction in 127, because reading the clock would add about 10% to each.
    */
   readonly durations: DurationStats;
   /** How long the log took to make batches durable. Absent for a log in memory. */
   readonly syncs?: DurationStats;
 }
 
-/** How the states before the newest one are stored. */
+/** How past states are held in memory; see {@link HistoryOptions}. */
 export interface HistoryStats {
   /** The oldest offset whose state is in memory as row versions. Older states are reconstructed on demand. */
   readonly from: number;
   /** The number of checkpoints: states stored as bytes. */
   readonly checkpoints: number;
   readonly checkpointBytes: number;
-  /** Cached ranges of reconstructed states. */
+  /** The number of cached ranges of reconstructed states. */
   readonly made: number;
 }
 
-/** The progress of building an index, in row slots: `done` of `of`. */
+/** The progress of `addIndex`: it has processed `done` of the table's `of` row slots. */
 export interface BuildStats {
   readonly table: string;
   readonly index: string;

@@ -6,27 +6,28 @@ import { ChosenBatch } from './undo-transaction.js';
 import type { UndoMethod, Undone, UndoOptions } from './undo-types.js';
 import { ActorStacks, WRITTEN_BATCHES, type Stacks, type WrittenBatches } from './actor-stacks.js';
 
-/** For each user, named by `meta.actor`, the batches that can be undone and redone. */
+/** An undo stack and a redo stack for each user. A batch belongs to the user named in its `meta.actor`. */
 export interface UndoStacks<S extends Tables, E extends Events, R> {
   /** The offsets of the batches of a user that can be undone, newest first. */
   undoable(actor: string): readonly number[];
-  /** The offsets of the user's undo batches that can be undone in turn, newest first. */
+  /** The offsets of the user's undo batches, newest first. `redo` works by undoing these batches. */
   redoable(actor: string): readonly number[];
   /**
-   * Undoes the newest of the `undoable` batches, even if it still waits for the log.
+   * Undoes the user's newest `undoable` batch, even if that batch is not yet durable.
    *
-   * @returns the result of `store.undo`, or undefined if there is nothing to undo. On a shared log, that may only
-   *   turn out later; the promise then resolves with undefined.
-   * @throws what `store.undo` throws; the batch then remains `undoable`
+   * @returns the result of `store.undo`, or undefined if there is nothing to undo. On a shared log, it can also return
+   *   a promise that resolves to undefined.
+   * @throws the errors of `store.undo`; the batch then remains `undoable`
    */
   undo<A = undefined>(actor: string, options?: UndoOptions<S, E, A>): R | undefined;
-  /** Undoes the newest of the `redoable` batches, like `undo`. */
+  /** Redoes what the user undid last, by undoing the newest `redoable` batch. Returns and throws like `undo`. */
   redo<A = undefined>(actor: string, options?: UndoOptions<S, E, A>): R | undefined;
 }
 
 /**
- * Keeps an undo stack for each user, named by `meta.actor`. The stacks follow from the log, so they survive a restart
- * with it, and need not be closed. The first call reads all readable batches, later ones only new ones.
+ * Creates undo and redo stacks for each user, identified by `meta.actor`. The stacks are derived from the log, so they
+ * survive a restart if the log does, and need no closing. The first call of a method reads all readable batches; later
+ * calls read only new batches.
  *
  * @param store the store whose batches to undo
  * @param options `from`: the first batch to read, such as `store.head + 1` to start with empty stacks

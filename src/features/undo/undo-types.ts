@@ -11,23 +11,27 @@ export interface UndoOptions<S extends Tables, E extends Events = NoEvents, A = 
   'meta' | 'id' | 'expect'
 > {
   /**
-   * Runs in the same transaction, after the rows have been restored, for example to emit events that say what was
-   * undone. Required if the batch has events, since those cannot be taken back.
+   * Runs in the undo's transaction, after the rows have been restored, for example to emit compensating events.
+   * Required if the batch has events, because events cannot be undone.
    */
   readonly compensate?: (tx: Transaction<S, E>, batch: Batch<S, E>) => A extends PromiseLike<unknown> ? never : A;
 }
 
-/** The batch that undid another one: `meta.undoes` is the offset of that one, `result` what `compensate` returned. */
+/**
+ * The result of `undo`: the new batch. Its `meta.undoes` is the offset of the undone batch, and its `result` is the
+ * return value of `compensate`.
+ */
 export type Undone<S extends Tables, E extends Events = NoEvents, A = undefined> = Appended<S, A, E> | Repeated<S, E>;
 
 export interface UndoMethod<S extends Tables, E extends Events, IsAsync extends boolean> {
   /**
-   * Undoes a batch with a new one, which gives its rows the values that they had before. To redo it, undo that batch.
-   * Rows of projections are folded again. Sequences keep their numbers, and the id of the batch stays used.
+   * Undoes a batch by committing a new batch that restores the previous values of its rows. To redo, undo the new
+   * batch. Projections are updated by their folds, as in any transaction. Sequences are not rolled back, and the
+   * transaction id of the undone batch stays in use.
    *
-   * @param batch the offset of the batch
+   * @param batch the offset of the batch to undo
    * @param options `meta`, `id` and `expect` as for `transact`, and `compensate`; see {@link UndoOptions}
-   * @returns the new batch, whose `meta.undoes` is the offset of the undone one; a promise of it as for `transact`
+   * @returns the new batch, whose `meta.undoes` is the offset of the undone batch; a promise if `transact` returns one
    * @throws `Conflict` with the `rows` that have changed since; `UniqueViolation` if a key has been taken since;
    *   `OffsetCompacted`, `OffsetInFuture`; `OptionInvalid` if the batch has events and `compensate` is missing; and the
    *   errors of `transact`

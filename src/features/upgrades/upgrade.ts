@@ -28,20 +28,24 @@ export interface UpgradePortions<N extends string> {
 
 /** Options of `upgrade`. */
 export interface UpgradeOptions<F extends Tables, T extends Tables, N extends keyof F & string> {
-  /** Unique in the store. The log records it when the upgrade is done: under another name, it would run again. */
+  /**
+   * The name of the upgrade, unique in the store. The log records completed upgrades by name, so a renamed upgrade runs
+   * again.
+   */
   readonly name: string;
   /** The tables to read, by their old names and with their old definitions. */
   readonly from: F;
   /** The tables to write: those of the store, or some of them. */
   readonly to: T;
-  /** The migration steps of the old definitions, if the release that had them passed `migrate`. */
+  /** The `migrate` option of the release that had the old definitions, if it used one. */
   readonly migrate?: Migrate<F>;
-  /** For large tables: `run` is called for some rows at a time, each time in a transaction of its own. */
+  /** For large tables: calls `run` once per portion of rows, each in its own transaction. Default: one transaction. */
   readonly portions?: UpgradePortions<N>;
   /**
-   * Moves the data. If the upgrades take several transactions, they are rehearsed first, so it can be called twice.
+   * Moves the data. If the pending upgrades need several transactions, the store first tries them in a dry run, so this
+   * function can be called twice for the same rows.
    *
-   * @param old the state before the first upgrade of this start, under the old definitions
+   * @param old a view of the state before any of the pending upgrades ran, under the old definitions
    * @param tx the transaction, with the tables of the store
    * @param rows the rows of this portion; empty without `portions`
    */

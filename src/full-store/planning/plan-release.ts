@@ -25,18 +25,19 @@ import type { OpenOptions } from '../types/options.js';
 import { RehearsalLog } from './rehearsal-log.js';
 import { isExpired } from '../../features/undo/expired-changes.js';
 
-/** What a release would do to a log. */
+/** The result of `planRelease`: what would happen if a new release of your application opened the log. */
 export interface ReleasePlan {
-  /** Why the release cannot open the log, or read a part of its past; empty if it can. */
+  /** The reasons why the release cannot open the log or read part of its history; empty if there are none. */
   readonly problems: readonly string[];
-  /** Names that look like mistakes, and rows that have expired. They do not count for the verdicts. */
+  /** Names that look like mistakes, and rows that have expired. They do not affect `goingBack` or `overlapping`. */
   readonly warnings: readonly string[];
-  /** What it changes, compared with the release that has written the log last. */
+  /** The differences between this release and the release that last wrote the log. */
   readonly changes: readonly ReleaseChange[];
-  /** The worst of the changes; `unsafe` if there are problems. */
+  /** How safe a rollback is: the worst `goingBack` among `changes`, or `unsafe` if there are `problems`. */
   readonly goingBack: Safety;
+  /** How safe it is to run both releases at once: the worst among `changes`, or `unsafe` if there are `problems`. */
   readonly overlapping: Safety;
-  /** What was read under its definitions: the rows of the present state, and the batches with their events. */
+  /** How many current rows, batches and events the dry run read with the new definitions. */
   readonly tried: { readonly rows: number; readonly batches: number; readonly events: number };
 }
 
@@ -44,9 +45,9 @@ export interface ReleasePlan {
 const PROBLEMS_MAX = 20;
 
 /**
- * Finds out what a release would do to a log, and changes nothing. It opens the log in a rehearsal, with the migration
- * steps, upgrades, indexes, references and projections of the release, and reads all its batches. Effects do not run.
- * Another process can write to the log meanwhile.
+ * Checks a new release of your application against an existing log, without changing the log. It opens the log in a dry
+ * run, with the release's migration steps, upgrades, indexes, references and projections, and reads all batches.
+ * Effects do not run. Another process can write to the log at the same time.
  *
  * @param options what the release passes to `openStore`
  * @throws (rejects) `DefinitionInvalid`; `Damaged`, `FormatUnknown`

@@ -27,19 +27,20 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | 'clock'
   | 'onError'
 > {
-  /** The log: `fileLog({ dir })` from `memoir/log/file`. */
+  /** The log to follow, such as `fileLog({ dir })` from `memoir/log/file`. */
   readonly log: LogPlan;
-  /** With it, `keep` limits only what is in memory, and all that the log has can be read. */
+  /** If set, `keep` limits only the history in memory, and the store can read every batch that the log has. */
   readonly retain?: Keep;
   /** Takes no lock and writes nothing. */
   readonly readOnly: true;
 }
 
 /**
- * A read-only store that follows a log while another process writes to it. It takes no lock and writes nothing. If the
- * log is restored, or drops batches before they were read, the store reads the whole log again: streams with markers
- * get `reset`, others end as in a restore. If the log becomes unreadable, the error goes to `onError`, and the store
- * closes.
+ * A read-only store that follows a log while another process writes to it. It takes no lock and writes nothing.
+ *
+ * If the writer restores the log, or removes batches that this store has not read yet, the store reloads the whole log:
+ * change streams with markers receive `reset`, and the others end as they do after `restore`. If the log becomes
+ * unreadable, the store passes the error to `onError` and closes.
  */
 export interface FollowingStore<S extends Tables, E extends Events = NoEvents>
   extends ReadableStore<S, E>, AsyncDisposable {

@@ -16,35 +16,38 @@ import type { Upgrade } from '../../features/upgrades/upgrade.js';
 
 /** Options of `createStore`. */
 export interface StoreOptions<S extends Tables, E extends Events = NoEvents> extends CoreOptions<S> {
-  /** The io-ts codec of each domain event's data, by event type. See `event` for types that have changed. */
+  /**
+   * The io-ts codec or Standard Schema of each domain event's data, by event type. For an event type whose definition
+   * has changed, see `event`.
+   */
   readonly events?: E;
   /** Tables and values that are derived from this store's batches, each created by `projection`. */
   readonly projections?: readonly Projection[];
   /**
-   * What to do outside the store when events are emitted, each created by `effects`. Read-only stores and replicas only
-   * show what is due.
+   * Side effects of events, each created by `effects`. Read-only stores and replicas do not run the handlers; they only
+   * list the pending deliveries.
    */
   readonly effects?: readonly Effects[];
   /**
-   * Makes the events of all streams, or of those whose names begin with one of these prefixes, part of the state: they
-   * are in memory, in snapshots and in the state hash until a transaction truncates or deletes the stream. It applies
-   * from the next batch on, and cannot be switched off. In a state machine, `setupEntries` switches it on.
+   * Makes event streams part of the state: `true` for all streams, or a list of name prefixes. Their events then stay
+   * in memory, in snapshots and in the state hash until a transaction truncates or deletes the stream. The option
+   * applies from the next batch on, and cannot be turned off again. In a state machine, `setupEntries` turns it on.
    * Default: false.
    */
   readonly streamsAsState?: boolean | readonly string[];
   /**
-   * How much of that history stays in memory as row versions. Default: all of it. Older states take less memory; `asOf`
-   * reconstructs them from a checkpoint and the batches after it.
+   * How much of the history retained by `keep` stays in memory as row versions. Default: all of it. Older states take
+   * less memory, but `asOf` has to reconstruct them from a checkpoint and the batches after it.
    */
   readonly history?: HistoryOptions;
   /**
-   * The most rows, and bytes in all rows, that all tables together may have, including those of projections. A
+   * The maximum number of rows and their maximum total size, across all tables, including those of projections. A
    * transaction that would exceed a limit fails with `BatchTooLarge`. Default: no limits.
    */
   readonly limits?: Quota;
   /**
-   * Which properties of `meta` are personal, and whose they are. `erase` replaces exactly these, and searches the
-   * others for old texts.
+   * Declares which properties of `meta` hold personal data, and whose. `erase` replaces exactly these properties, and
+   * searches the others for the erased strings.
    */
   readonly personalMeta?: PersonalFields<Meta> | readonly PersonalFields<Meta>[];
   /** Converts rows that were written under older definitions; see {@link Migrate}. */
@@ -55,33 +58,34 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
    */
   readonly upgrades?: readonly Upgrade[];
   /**
-   * The stored tables and fields to drop: `'all'` that are not defined here, or names such as `notes` and
-   * `tasks.level`. Default: none. They remain in snapshots, for programs that define them.
+   * Stored tables and fields whose data to delete: names such as `notes` and `tasks.level`, or `'all'` for all that the
+   * definitions lack. Default: none, so such data stay in snapshots, for releases that define them.
    */
   readonly drop?: readonly string[] | 'all';
   /** The encoding of snapshots, such as `avro` from `memoir/avro`. Default: JSON, which needs no code generation. */
   readonly codec?: ByteCodec;
   /**
-   * The initial state. The store gets a new lineage, because the original log may have continued after the snapshot. To
-   * continue that log, if you are sure that it has no later batches, pass its `lineage`.
+   * The initial state, from `readSnapshot`. The store gets a new lineage, because the original log may have continued
+   * after the snapshot. If you are sure that it has not, pass its `lineage` to continue that log.
    */
   readonly snapshot?: VerifiedSnapshot;
   /** Maintains the hash for `stateHash()`. Default: false, because it hashes two rows per change. */
   readonly stateHash?: boolean;
   /**
-   * Runs folds twice on every n-th batch. If the results differ, the transaction fails with `ImpureFold`. Default:
-   * never.
+   * Checks that the folds of projections are deterministic, by running them twice on every n-th batch: `{ every: n }`.
+   * If the results differ, the transaction fails with `ImpureFold`. Default: no check.
    */
   readonly checkPurity?: Sampling;
   /**
-   * When rows of tables with `expires` are deleted. `timer`, the default: as soon as they expire. `transactions`: only
-   * with the next transaction, in its batch and by its time, so that nothing else changes the store. Either way, no
-   * transaction finds a row that has expired.
+   * When expired rows are deleted from tables with `expires`. `timer` (the default): as soon as they expire.
+   * `transactions`: as part of the next transaction, by its commit time, so that only your transactions change the
+   * store. In both modes, transactions never see an expired row.
    */
   readonly expiry?: 'timer' | 'transactions';
   /**
-   * The longest jump of the clock, in ms, by which rows expire. A longer one is reported to `onError`, and makes rows
-   * expire only after a call of `confirmClock()`. Default: an hour. No effect with `expiry: 'transactions'`.
+   * Protects rows from expiring because of a wrong clock. If the clock jumps ahead by more than this many ms, the store
+   * reports the jump to `onError`, and expiry ignores the jump until you call `confirmClock()`. Default: one hour. Has
+   * no effect with `expiry: 'transactions'`.
    */
   readonly clockJumpMax?: number;
 }
@@ -94,8 +98,8 @@ export interface OpenOptions<S extends Tables, E extends Events = NoEvents> exte
 /** Options of `openStore` for a store whose transactions are synchronous. */
 export interface SyncOptions<S extends Tables, E extends Events = NoEvents> extends LogOptions<S, E> {
   /**
-   * Makes `transact` synchronous: the log has the batch when it returns. For scripts and command-line tools, since the
-   * process does nothing else while the disk syncs. Only with `fileLog`.
+   * Makes `transact` synchronous: it returns once the batch is in the log. This blocks the process while the disk
+   * syncs, so it suits scripts and command-line tools. Only with `fileLog`.
    */
   readonly sync: true;
   /** The log: `fileLog({ dir })` from `memoir/log/file`. */
@@ -104,31 +108,38 @@ export interface SyncOptions<S extends Tables, E extends Events = NoEvents> exte
 
 /** Options of all stores that write to a log outside the process. */
 export interface LogOptions<S extends Tables, E extends Events = NoEvents> extends StoreOptions<S, E> {
-  /** The log: `fileLog({ dir })` from `memoir/log/file`. */
+  /**
+   * Where the store persists its batches: `fileLog({ dir })` from `memoir/log/file`, or a shared log such as
+   * `postgresLog`.
+   */
   readonly log: LogPlan;
   /**
-   * How much history the log retains, which can be more than `keep` leaves in memory. Default: `keep`, if that is
-   * given; otherwise everything in a new folder and in PostgreSQL, and the last 100,000 batches in etcd and JetStream.
+   * How much history the log retains in its storage, which can be more than `keep` retains in memory. Default: the
+   * value of `keep`, if you set it. Otherwise, a new `fileLog` and a PostgreSQL log retain everything, and etcd and
+   * JetStream logs the last 100,000 batches.
    */
   readonly retain?: Keep;
   /**
-   * The initial state of an empty log. It is written completely or not at all. Leave it out when you open the store
-   * again.
+   * The initial state for an empty log, from `readSnapshot`. It is written atomically. Omit this option when you open
+   * the log again.
    */
   readonly snapshot?: VerifiedSnapshot;
-  /** The lineage of a log that starts from `snapshot`. Default: a random id. Any other log has its own. */
+  /** The lineage (id) of a log that starts from `snapshot`; not allowed without `snapshot`. Default: a random id. */
   readonly lineage?: string;
   readonly readOnly?: false;
-  /** Bytes of batches that may wait for the log. Default: 64 MiB. */
+  /**
+   * The maximum bytes of batches waiting to be written to the log. Above it, transactions fail with `PendingFull`.
+   * Default: 64 MiB.
+   */
   readonly pendingBytesMax?: number;
   /**
-   * How long to wait for another process to close the log, in ms; 0 by default. For rolling deployments: the new
-   * process opens the log as soon as the old one has closed it.
+   * How long to wait for another process to close the log before failing with `LogLocked`, in ms. Default: 0. In a
+   * rolling deployment, this lets the new process open the log as soon as the old process has closed it.
    */
   readonly waitForLock?: number;
 }
 
-/** Samples every n-th item. */
+/** How often `checkPurity` checks a batch: `{ every: 100 }` checks every 100th. */
 export interface Sampling {
   readonly every: number;
 }
@@ -136,17 +147,17 @@ export interface Sampling {
 /** Options of `restore`. */
 export interface RestoreOptions extends ReadSnapshotOptions {
   /**
-   * The lineage of the log after the restore. Default: the present one if the snapshot is of this log and not older
-   * than its head, otherwise a new one. A function is called after the snapshot has been verified and loaded, and
-   * before anything is replaced; if it throws, nothing is restored.
+   * The lineage of the log after the restore. Default: the current lineage if the snapshot is from this log and not
+   * older than its head, otherwise a new one. If you pass a function, it is called after the snapshot has been verified
+   * and loaded, and before anything is replaced; if it throws, nothing is restored.
    *
    * @param last the newest batch of the snapshot, if its id is still remembered
    */
   readonly lineage?: string | ((snapshot: VerifiedSnapshot, last: Batch<Tables, CodecEvents> | undefined) => string);
   /**
-   * Rebuilds projections that are missing in the snapshot, or were made by another version, from its rows, before the
-   * state becomes visible. Without this option, they are refused with `ProjectionStale`, as those with `from: 'log'`
-   * always are. Only for stores in memory.
+   * With `'build'`, projections that the snapshot lacks, or has in another version, are rebuilt from the snapshot's
+   * rows before the state becomes visible. Otherwise, and always for projections with `from: 'log'`, such a snapshot is
+   * refused with `ProjectionStale`. Only for stores in memory.
    */
   readonly projections?: 'build';
 }

@@ -17,15 +17,18 @@ import type { CoreReadableStore } from '../../store/store-types.js';
 
 /** Options of `project`. */
 export interface ProjectOptions {
-  /** A snapshot of the projection to continue from, from `readSnapshot`. Default: it is built as its `from` says. */
+  /**
+   * A snapshot of the projection to resume from, read by `readSnapshot`. Default: the projection is built from the log
+   * or from the current rows, depending on its `from` option.
+   */
   readonly snapshot?: VerifiedSnapshot;
   /** Batches folded per turn of the event loop. Default: 256. */
   readonly batches?: number;
   /** How much history the projection keeps. Default: as much as the store. */
   readonly keep?: Keep;
   /**
-   * Prevents the store from reclaiming batches that the projection has yet to fold. Default: false, and then it does so
-   * only until it has caught up with the store.
+   * Keeps the store from removing batches that the projection has not folded yet. Default: false, which protects those
+   * batches only until the projection has first caught up with the store.
    */
   readonly hold?: boolean;
   /**
@@ -33,23 +36,24 @@ export interface ProjectOptions {
    * time, up to a minute.
    */
   readonly retry?: { readonly times?: number; readonly firstMs?: number };
-  /** Batches that may fail and be skipped. The projection fails on the next one after these. Default: 1000. */
+  /** How many failing batches the projection may skip (park). One more failure stops it. Default: 1,000. */
   readonly parkedMax?: number;
 }
 
 /**
- * A projection that follows a store at its own pace. It is a read-only store with the projection's tables and the
- * tables that it follows, in the state after the last batch that it has folded. Its offsets are those of the followed
- * store.
+ * The result of `store.project`: a projection that follows a store asynchronously. It is a read-only store with the
+ * projection's tables and its source tables, as of the last batch that it has folded. It uses the same offsets as the
+ * store that it follows.
  */
 export interface ProjectedStore<S extends Tables> extends ReadableStore<S>, Disposable {
-  /** The number of batches that it has yet to fold. */
+  /** The number of batches that the projection has not folded yet. */
   readonly lag: number;
-  /**
-   * The batches that it skipped because the fold failed, also after all retries. Its snapshots record their offsets.
-   */
+  /** The batches that were skipped because a fold still failed after all retries. Snapshots record their offsets. */
   readonly parked: readonly Parked[];
-  /** Why it stopped following, for example because the store dropped batches too early. It remains readable. */
+  /**
+   * The error that stopped the projection, for example because the store removed batches that it still needed;
+   * undefined if there is none. A stopped projection remains readable.
+   */
   readonly failure: MemoirError | undefined;
   /**
    * Returns to the state before a batch, and folds all batches from there again. Batches that were parked earlier
@@ -66,10 +70,14 @@ export interface ProjectedStore<S extends Tables> extends ReadableStore<S>, Disp
   close(): void;
 }
 
-/** The reading side of a store: its present state, past states, and changes. */
+/** The read methods of a store: its current state, past states, and changes. */
 export interface ReadableStore<S extends Tables, E extends Events = NoEvents>
   extends CoreReadableStore<S, E>, PastMethods<S, E>, StreamMethods<E>, ConsumeMethod<S, E, Policy> {
-  /** Resolves once a batch has been appended and delivered to subscribers. @throws `WaitAborted`, `StoreClosed` */
+  /**
+   * Resolves once the store has the batch at an offset, and has delivered it to subscribers.
+   *
+   * @throws (rejects) `WaitAborted`, `StoreClosed`
+   */
   waitFor(offset: number | Position, options?: { readonly signal?: Abort }): Promise<void>;
   /**
    * Sizes, memory use, and the lag of each subscriber. It is cheap enough to poll: the cost depends only on the number
@@ -77,20 +85,22 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents>
    */
   stats(): StoreStats<S>;
   /**
-   * A snapshot of the present state, which is encoded in time slices while the store remains in use. Taking it is free,
-   * but it pins history until it is encoded or closed.
+   * Takes a snapshot of the current state, to encode with `toBytes` or `chunks` while the store stays in use. The call
+   * copies nothing, but the snapshot pins history until it is encoded or closed.
    */
   snapshot(options?: { readonly label?: string }): Snapshot;
   /**
-   * A hash of the state, as 32 hexadecimal digits: equal for equal states on any machine, and equal to that of a
-   * snapshot at the same offset. Needs `stateHash: true`. Available for the batches in memory that this process has
-   * applied.
+   * Returns a hash of the state at an offset (default: the head), as 32 hexadecimal digits. Equal states have equal
+   * hashes on any machine, and a snapshot at that offset has the same hash. Requires the option `stateHash: true`, and
+   * works only for batches that this process has applied and still has in memory.
+   *
    * @throws `OptionInvalid` if the store keeps no hash, `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`
    */
   stateHash(offset?: number | Position): string;
   /**
-   * Checks the store's internal structures against each other, and folds its projections again to compare their
-   * tables. It takes time linear in the rows and the retained batches.
+   * Verifies the store's integrity: checks its internal structures against each other, and recomputes its projections
+   * to compare their tables. The time is linear in the number of rows and retained batches.
+   *
    * @throws `Defect`, with the reason `ProjectionDiffers` for a projection; `ProjectionFailed` if a fold throws
    */
   check(): void;

@@ -10,7 +10,7 @@ export interface ReplicaOptions<S extends Tables, E extends Events = NoEvents> e
   StoreOptions<S, E>,
   'checkPurity' | 'upgrades' | 'expiry' | 'clockJumpMax'
 > {
-  /** The lineage of the log that it follows. Default: that of the snapshot, or of the first source that it follows. */
+  /** The lineage of the log that the replica follows. Default: that of `snapshot`, or of the first source followed. */
   readonly lineage?: string;
 }
 
@@ -27,7 +27,9 @@ export interface Replica<S extends Tables, E extends Events = NoEvents> extends 
   /** The read-only store with the replicated state. */
   readonly store: ReadableStore<S, E>;
   /**
-   * Applies the batch after the head. When this returns, it is readable, and subscribers have received it.
+   * Applies the next batch, whose offset must be the replica's head plus 1. When the call returns, the batch is
+   * readable and subscribers have received it.
+   *
    * @throws `Conflict` if the batch does not follow the head; `Damaged`, `DefinitionInvalid`, `RowInvalid`,
    *   `EventInvalid` and similar errors if it does not fit the definitions. Nothing has changed then.
    */
@@ -42,9 +44,10 @@ export interface Replica<S extends Tables, E extends Events = NoEvents> extends 
     options?: { readonly signal?: AbortSignal },
   ): Promise<void>;
   /**
-   * Replaces the state by a snapshot, for example when the source no longer has the next batch. The snapshot is
-   * verified first; if it is invalid, nothing changes. The replica takes over its lineage. Streams with markers get
-   * `reset`.
+   * Replaces the state with a snapshot, for example when the source has removed the next batch. The snapshot is
+   * verified first; if it is invalid, nothing changes. The replica adopts the snapshot's lineage. Change streams with
+   * markers receive `reset`.
+   *
    * @throws (rejects) `Damaged`, `FormatUnknown`, `SchemaIncompatible`
    */
   restore(snapshot: Uint8Array | VerifiedSnapshot, options?: ReadSnapshotOptions): Promise<void>;

@@ -12,17 +12,21 @@ export interface WriterInfo {
   readonly address: string | undefined;
 }
 
-/** A store whose log several processes share. Reads are local: `sync` and `waitFor` wait for batches of the others. */
+/**
+ * A store whose log several processes share. Reads use this process's copy of the state, which can lag behind. To wait
+ * for the batches of other processes, use `sync` or `waitFor`.
+ */
 export interface SharedStore<S extends Tables, E extends Events = NoEvents> extends DurableStore<S, E> {
   /**
-   * `writer` if this store accepts transactions. Those of a `reader` reject with `LogRefused`: send them to the writer.
+   * `writer` if this store accepts transactions. On a `reader`, they reject with `LogRefused`: forward the request to
+   * the writer.
    */
   readonly role: WriterInfo['role'];
-  /** The present writer, and each change of it or of the role of this store. */
+  /** Emits the current writer, and emits again whenever the writer or this store's role changes. */
   writer(): Observable<WriterInfo>;
   /**
-   * Resolves when this store has every batch that was acknowledged before the call, in any process. So the next read is
-   * up to date.
+   * Resolves when this store has every batch that any process acknowledged before the call, so that the next read is up
+   * to date.
    *
    * @throws (rejects) `LogRefused` if the database does not answer, `StoreClosed`
    */

@@ -26,11 +26,11 @@ import type { UndoMethod } from '../../features/undo/undo-types.js';
 /** The methods that all writable stores share. */
 export interface AnyStore<S extends Tables, E extends Events = NoEvents>
   extends ReadableStore<S, E>, WriteMethods<S, E>, AsyncTransactMethod<S, E>, Rebuilding, EraseMethod<S> {
-  /** What the effects of the store have to do. Throws `OptionInvalid` if it has none. */
+  /** Lists and controls the deliveries of the store's effects. Throws `OptionInvalid` if the store has no effects. */
   readonly effects: StoreEffects;
   /**
-   * Lets rows expire by the present time after the clock has jumped ahead by more than `clockJumpMax`. Until then, rows
-   * expire as if it had not jumped. Call it when you have made sure that the date is right.
+   * Confirms that the clock is right after it has jumped ahead by more than `clockJumpMax`, so that rows expire by the
+   * new time. Until you call this, rows expire as if the clock had not jumped.
    */
   confirmClock(): void;
   /**
@@ -54,7 +54,7 @@ export interface AnyStore<S extends Tables, E extends Events = NoEvents>
 export interface Store<S extends Tables, E extends Events = NoEvents>
   extends AnyStore<S, E>, CoreStore<S, E>, UndoMethod<S, E, false>, SchemaMethods<S, E, 'memory'> {}
 
-/** A store with a durable log: a transaction resolves once the log has its batch. */
+/** A store with a durable log, as `openStore` returns it: `transact` resolves once the batch is in the log. */
 export interface DurableStore<S extends Tables, E extends Events = NoEvents>
   extends
     AnyStore<S, E>,
@@ -64,8 +64,9 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents>
     NamedConsumerMethods,
     AsyncDisposable {
   /**
-   * As on every store. With `from: 'log'`, it also searches batches that only the log outside the process still has,
-   * from the first one on, and returns a promise. If that log has removed some already, the search begins at `floor`.
+   * Finds the first state in which a condition is true, as on any `ReadableStore`. With `from: 'log'`, it
+   * returns a promise and searches the whole stored log from its first batch, including batches that are not in memory.
+   * If the log has already removed batches, the search begins at `floor`.
    */
   firstWhere(
     condition: (view: View<S>) => unknown,
@@ -75,7 +76,10 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents>
     condition: (view: View<S>) => unknown,
     options?: { readonly from?: number | Position },
   ): FirstState<S, E> | undefined;
-  /** As on every store, with one more policy: `{ block: n }` makes writers wait for the consumer. */
+  /**
+   * Calls a handler for each batch, as on any `ReadableStore`. A durable store has one more policy:
+   * `{ block: n }` makes writers wait for the consumer.
+   */
   consume: ConsumeMethod<S, E, Policy | Block>['consume'];
   /**
    * Saves a snapshot beside the log, so that the store opens faster, and drops batches that the log no longer needs.
@@ -84,8 +88,9 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents>
    */
   saveSnapshot(): Promise<number>;
   /**
-   * Waits until pending transactions are in the log, then ends streams, live queries and `waitFor`, and unlocks the
-   * log. Before that, running handlers of effects have five seconds to finish, and one more after their `signal`.
+   * Waits until pending transactions are in the log, then ends change streams, live queries and `waitFor`, and unlocks
+   * the log. Running effect handlers first get five seconds to finish; then their `signal` is aborted, and they get one
+   * more second.
    *
    * @throws (rejects) `LogRefused` or `OutcomeUnknown` if earlier writes may not be durable. The log is unlocked
    *   anyway.
@@ -94,22 +99,25 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents>
 }
 
 /**
- * A store with a durable log whose transactions are synchronous, as `openStore` with `sync: true` returns it: the log
- * has a batch when `transact` or `undo` returns it.
+ * A store with a durable log and synchronous transactions, as `openStore` returns it with `sync: true`. `transact` and
+ * `undo` return once the batch is in the log.
  *
- * They throw what those of a store in memory throw, and `LogRefused` if the batch is certainly not in the log,
- * `OutcomeUnknown` with its `id` if that is unknown: the store is then read-only until it is opened again. `Aborted`
- * means that the log is being replaced by `restore` or `erase`, which have to be awaited first.
+ * Besides the errors of a store in memory, both methods throw `LogRefused` if the batch is certainly not in the log,
+ * and `OutcomeUnknown`, with the transaction's `id`, if it may be. The store is then read-only until it is reopened.
+ * They throw `Aborted` while `restore` or `erase` is replacing the log: await that call first.
  */
 export interface SyncStore<S extends Tables, E extends Events = NoEvents>
   extends Store<S, E>, Pick<DurableStore<S, E>, 'saveSnapshot'>, NamedConsumerMethods, AsyncDisposable {
-  /** As on every store. With `from: 'log'`, it also searches batches that only the log outside the process has. */
+  /**
+   * Finds the first state in which a condition is true. With `from: 'log'`, it also searches the stored batches that
+   * are not in memory, and returns a promise.
+   */
   readonly firstWhere: DurableStore<S, E>['firstWhere'];
   // The compiler cannot tell that these fit the methods of `Store`, so they have the signatures of both.
   readonly addIndex: SchemaMethods<S, E, 'sync'>['addIndex'] & Store<S, E>['addIndex'];
   readonly dropIndex: SchemaMethods<S, E, 'sync'>['dropIndex'] & Store<S, E>['dropIndex'];
   readonly addTable: SchemaMethods<S, E, 'sync'>['addTable'] & Store<S, E>['addTable'];
-  /** Ends streams, live queries and `waitFor`, and unlocks the log. The log has every batch before. */
+  /** Ends change streams, live queries and `waitFor`, and unlocks the log. All batches are already in the log. */
   // oxlint-disable-next-line typescript/no-misused-promises -- nothing is lost if the caller does not wait
   close(): Promise<void>;
 }

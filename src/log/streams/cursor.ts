@@ -4,7 +4,7 @@ import type { Log } from '../log.js';
 import type { Feed } from '../memory/feed.js';
 import { lineageChangedError, startOffset, type Position } from '../position.js';
 
-/** An item between the batches of a stream with `markers: true`. */
+/** A status item that a change stream with `markers: true` emits between batches. */
 export interface Marker {
   /**
    * `caughtUp`: the history has been read, and live batches follow. `progress`: the stream has skipped all batches up

@@ -4,13 +4,13 @@ export interface Subscriber {
   readonly kind: 'changes' | 'follow' | 'consume' | 'live' | 'project';
   readonly label: string;
   /**
-   * The newest batch that it received or skipped. For a consumer, the newest one it has handled; for a live query, the
-   * newest one that its result includes.
+   * The offset of the last batch that the subscriber received or skipped. For a consumer, the last batch handled; for a
+   * live query, the last batch that its result reflects.
    */
   readonly offset: number;
   /**
-   * The number of batches it has not received yet: 0 for all but slow subscribers, except while batches are being
-   * delivered.
+   * The number of batches that the subscriber has not received yet. Above 0 only for a slow subscriber, or while
+   * batches are being delivered.
    */
   readonly lag: number;
 }

@@ -1,6 +1,8 @@
 import { OffsetHeap } from '../../platform/offset-heap.js';
 
-/** A reader that prevents history from being removed. */
+/**
+ * An open view or a follower (`cursor`) that pins history, so that the store cannot remove it; see `store.holders()`.
+ */
 export interface Holder {
   readonly kind: 'view' | 'cursor';
   readonly label: string;
@@ -8,7 +10,7 @@ export interface Holder {
   readonly offset: number;
   /** When it was opened, in milliseconds since 1970. */
   readonly since: number;
-  /** Bytes of the batches that only readers like this one keep in memory; 0 while retention keeps them anyway. */
+  /** Bytes of batches that stay in memory only for readers at least this old; 0 while `keep` retains them anyway. */
   readonly bytes: number;
 }
 

@@ -18,11 +18,12 @@ const CHECKPOINT_EVERY = 10_000;
 
 /** How much of the retained history stays in memory as rows. Older states are rebuilt from batches on request. */
 export interface HistoryOptions {
-  /** The number of newest batches whose states stay in memory as rows; by default all that `keep` retains. */
+  /** How many of the newest batches have their states in memory as row versions. Default: all that `keep` retains. */
   readonly batches?: number;
   /**
-   * The number of batches between checkpoints, which are encoded states older than those. The default is the number of
-   * rows, but at least 10,000, so that checkpoints take no more memory than the batches between them.
+   * The number of batches between checkpoints: encoded copies of older states, from which the other old states are
+   * reconstructed. Default: the number of rows, but at least 10,000, so that checkpoints take no more memory than the
+   * batches between them.
    */
   readonly checkpointEvery?: number;
 }

@@ -39,7 +39,7 @@ export interface Explanation {
   readonly offset: number;
   /** The exact number of entries that the newest state has in the range. */
   readonly entries: number;
-  /** Entries of the range that were removed since; a scan skips those that did not exist at the view's offset. */
+  /** The number of removed entries in the range that the scan also has to visit, because it reads an older state. */
   readonly past: number;
   /** True if the view sees every entry in the range, so that a scan without a limit reads `entries` entries. */
   readonly exact: boolean;

@@ -20,8 +20,8 @@ type KeyIn<R, I, N extends keyof I> = AsTuple<IndexKey<R, I[N]>>;
 /** A range of an index to read, with an optional filter. */
 export interface ScanRange<K extends readonly unknown[], R> extends Range<K> {
   /**
-   * Returns only the rows for which this is true; `limit` counts those. Rows are read one by one until there are
-   * enough, so prefer an index if one can express the same condition. Must be a pure function of the row.
+   * Keeps only the rows for which this returns true; `limit` counts the rows that pass. The scan tests rows one by one,
+   * so prefer an index if one can express the condition. Must be a pure function of the row.
    */
   readonly filter?: (row: R) => boolean;
 }
@@ -40,7 +40,7 @@ export interface Page<R> {
   readonly next?: PageToken;
 }
 
-/** A range, and the token of the previous page. */
+/** The argument of `page`: a range, the page size as `limit`, and the previous page's `next` token as `after`. */
 export type PageRange<K extends readonly unknown[], R = never> = ScanRange<K, R> & {
   readonly limit: number;
   readonly after?: PageToken;
@@ -54,15 +54,25 @@ export type PageRange<K extends readonly unknown[], R = never> = ScanRange<K, R>
  * `RangeInvalid` for invalid arguments, and `FilterRefused` in a strict store.
  */
 export interface TableReader<R, K, I> {
+  /** The number of rows in the table. */
   readonly size: number;
-  /** Returns the row with a primary key, or undefined. */
+  /** Returns the row with the given primary key, or undefined. */
   get(key: K): R | undefined;
-  /** Returns the row with a primary key. @throws `RowNotFound` */
+  /**
+   * Returns the row with the given primary key.
+   *
+   * @throws `RowNotFound`
+   */
   getOrThrow(key: K): R;
+  /** Returns true if the table has a row with the given primary key. */
   has(key: K): boolean;
-  /** Returns the row with a key in a unique index, or undefined. */
+  /** Returns the row with the given key in a unique index, or undefined: `users.find('byEmail', email)`. */
   find<N extends UniqueIndex<I>>(index: N, ...key: KeyIn<R, I, N>): R | undefined;
-  /** Returns the row with a key in a unique index. @throws `RowNotFound` */
+  /**
+   * Returns the row with the given key in a unique index.
+   *
+   * @throws `RowNotFound`
+   */
   findOrThrow<N extends UniqueIndex<I>>(index: N, ...key: KeyIn<R, I, N>): R;
   /** Returns rows in the order of the primary key. */
   scan(range?: ScanRange<AsTuple<PrimaryTuple<K>>, R>): Iterable<R>;
@@ -94,13 +104,19 @@ export interface TableReader<R, K, I> {
   /** Returns the number of rows in a scan. */
   count(range?: ScanRange<AsTuple<PrimaryTuple<K>>, R>): number;
   count<N extends keyof I & string>(index: N, range?: ScanRange<KeyIn<R, I, N>, R>): number;
-  /** Returns a page of a scan. For the next page, pass the token to `store.asOf` and as `after` to the next call. */
+  /**
+   * Returns one page of a scan. To read the next page from the same state, open a view with `store.asOf(page.next)` and
+   * pass `page.next` as `after`.
+   */
   page(range: PageRange<AsTuple<PrimaryTuple<K>>, R>): Page<R>;
   page<N extends keyof I & string>(index: N, range: PageRange<KeyIn<R, I, N>, R>): Page<R>;
   /** Returns the plan of a scan without reading rows; see {@link Explanation}. */
   explain(range?: ScanRange<AsTuple<PrimaryTuple<K>>, R>): Explanation;
   explain<N extends keyof I & string>(index: N, range?: ScanRange<KeyIn<R, I, N>, R>): Explanation;
-  /** Returns the row whose last key part is the longest prefix of the given string, as in a routing table. */
+  /**
+   * Finds a row by longest prefix match, as in a routing table: the row whose last key part is the longest prefix of
+   * the string that ends `key`. Returns undefined if there is none.
+   */
   longestPrefix(key: AsTuple<PrimaryTuple<K>>): R | undefined;
   longestPrefix<N extends keyof I & string>(index: N, key: KeyIn<R, I, N>): R | undefined;
 }
@@ -116,12 +132,16 @@ export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> 
    *   `RowTooLarge`, `BatchTooLarge`
    */
   insert(row: Written<R, W>): R;
-  /** Inserts a row, or replaces the one with the same primary key; returns it as stored. Throws as `insert` does. */
+  /**
+   * Inserts a row, or replaces the row with the same primary key (an upsert). Returns the row as stored, and throws the
+   * same errors as `insert`.
+   */
   put(row: Written<R, W>): R;
   /**
-   * Updates a row with new values for some fields (undefined removes an optional one), or with a function that returns
-   * the new row. Returns the row as stored.
-   * @throws `RowNotFound`, `KeyChanged`, and as `insert` does
+   * Updates a row and returns it as stored. Pass the fields to change (undefined removes an optional field), or a
+   * function that takes the current row and returns the new row.
+   *
+   * @throws `RowNotFound`; `KeyChanged` if the update changes the primary key; and the errors of `insert`
    */
   update(key: K, change: PatchOf<R, W> | ((row: R) => Written<R, W>)): R;
   /** Deletes a row. Returns false if there was none. */
@@ -131,6 +151,7 @@ export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> 
   deleteRange<N extends keyof I & string>(index: N, range?: ScanRange<KeyIn<R, I, N>, R>): number;
 }
 
+/** The fields to change in an `update`: `Patch<Task>`. The value undefined removes an optional field. */
 export type Patch<R> = { readonly [F in keyof R]?: Input<R[F]> | undefined };
 
 type PatchOf<R, W> = unknown extends W ? Patch<R> : { readonly [F in keyof W]?: W[F] | undefined };

@@ -10,11 +10,13 @@ import type { TableState } from '../../projections/tables/table-state.js';
  * length, other values as 8 bytes.
  */
 export interface Limits {
-  /** The largest row, in bytes. Default: 1 MiB. */
+  /** The maximum size of a row, in bytes. A larger row throws `RowTooLarge`. Default: 1 MiB. */
   readonly rowBytesMax: number;
-  /** The number of rows that one transaction may change plus events that it may emit. Default: 2^24. */
+  /**
+   * The maximum number of changed rows plus emitted events per transaction; more throw `BatchTooLarge`. Default: 2^24.
+   */
   readonly batchChangesMax: number;
-  /** The size of all rows and events that one transaction writes, in bytes. Default: 4 GiB. */
+  /** The maximum bytes of rows and events that one transaction writes; more throw `BatchTooLarge`. Default: 4 GiB. */
   readonly batchBytesMax: number;
 }
 

@@ -2,13 +2,14 @@ import type { Tables } from '../../../codecs/definitions/table-types.js';
 import type { Change } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
 
-/** A batch that a projection could not fold and skipped. */
+/** A batch that a projection skipped because one of its folds failed on it. */
 export interface Parked {
   readonly offset: number;
   readonly error: MemoirError;
   /**
-   * Set if only this change was skipped. That is so while a projection is built from rows: each counts as inserted, at
-   * the offset at which it was read. After a restart from a snapshot, it is missing.
+   * Set if only this change was skipped, not a whole batch. This happens while a projection is built with
+   * `from: 'rows'`, where each row is folded as an insert at the offset at which it was read. Snapshots do not store
+   * this property, so it is absent after a restart from a snapshot.
    */
   readonly change?: Change<Tables>;
 }

@@ -3,10 +3,10 @@ import type { Derived, Table, Tables } from '../../../codecs/definitions/table-t
 import type { Change, Meta } from '../../../log/batch.js';
 import type { Readers, Writers } from '../../../projections/views/view-types.js';
 
-/** The tables of a projection, which are read-only in a store. */
+/** The tables `O` marked as belonging to a projection, which makes them read-only in transactions. */
 export type DerivedTables<O extends Tables> = { readonly [N in keyof O]: O[N] & Derived };
 
-/** The batch whose changes and events are folded. */
+/** The third argument of a fold: the batch that contains the change or event. */
 export interface FoldedBatch {
   readonly offset: number;
   /** When the batch was committed, in milliseconds since 1970. */
@@ -15,7 +15,9 @@ export interface FoldedBatch {
   readonly meta: Meta;
 }
 
-/** Deterministic replacements for the clock and for `Math.random`: a fold must return the same whenever it runs. */
+/**
+ * Deterministic replacements for `Date.now` and `Math.random`, because a fold must give the same result on every run.
+ */
 export interface FoldTools {
   /** When the batch was committed, in milliseconds since 1970. */
   readonly at: number;
@@ -23,10 +25,13 @@ export interface FoldTools {
   random(): number;
 }
 
-/** The first argument of a fold: reads its sources, and writes the tables of the projection. */
+/** The `tx` argument of a fold: it can read the source tables, and read and write the projection's own tables. */
 export type Fold<O extends Tables, S extends Tables> = Writers<O> & Readers<S> & FoldTools;
 
-/** The folds of a projection: of changes by source table, and of events by type. */
+/**
+ * The `on` option of `projection`. A fold is a function that updates the projection's tables for one event or one
+ * changed row. Folds of events are keyed by event type, and folds of rows by source table, under `changes`.
+ */
 export type Folds<O extends Tables, S extends Tables, E extends Events> = {
   /** Called for each changed row of a source table. */
   readonly changes?: {
@@ -39,20 +44,27 @@ export type Folds<O extends Tables, S extends Tables, E extends Events> = {
 /** Returns the next value. */
 type ValueFold<V, I, S extends Tables> = (value: V, input: I, batch: FoldedBatch, tx: Readers<S> & FoldTools) => V;
 
-/** The folds of a projection with a single value. */
+/**
+ * The `on` option of `valueProjection`: reducers that take the current value and an event or a changed row, and return
+ * the next value. They are keyed by event type or, under `changes`, by source table.
+ */
 export type ValueFolds<V, S extends Tables, E extends Events> = {
   /** Called for each changed row of a source table. */
   readonly changes?: { readonly [N in keyof S & string]?: ValueFold<V, Change<Pick<S, N>>, S> };
 } & { readonly [N in keyof E & string]?: ValueFold<V, DomainEvent<Pick<E, N>>, S> };
 
+/** The options that `projection` and `valueProjection` share. */
 export interface ProjectionSources<S extends Tables, E extends Events> {
-  /** Unique in the store. */
+  /** The name of the projection, which must be unique in the store. */
   readonly name: string;
-  /** Increase it when the folds change, so that results of the old folds are not reused; 1 by default. */
+  /** Increase this number whenever you change the folds, so that stored results are not reused. Default: 1. */
   readonly version?: number;
-  /** The tables to read and follow, by their names in the store. They may belong to other projections. */
+  /**
+   * The tables that the folds read or receive changes of, by their names in the store. They may belong to other
+   * projections.
+   */
   readonly sources?: S;
-  /** The domain events to follow, as in the `events` of the store. */
+  /** The event types that the folds handle, defined as in the store's `events`. */
   readonly events?: E;
   /**
    * How the projection is built if the store already has data. `'log'`, the default, folds every batch from the first.
@@ -61,15 +73,17 @@ export interface ProjectionSources<S extends Tables, E extends Events> {
    */
   readonly from?: 'log' | 'rows';
   /**
-   * The indexes that the folds read, by table. They cannot be dropped, and the projection is rebuilt if their
-   * definition changes. By default, those whose names are written in the folds themselves.
+   * The names of the indexes that the folds read, by table. These indexes cannot be dropped, and the projection is
+   * rebuilt if their definitions change. Default: the indexes whose names appear in the source code of the folds.
    */
   readonly indexes?: Readonly<Record<string, readonly string[]>>;
 }
 
+/** Options of `projection`. */
 export interface TableProjection<O extends Tables, S extends Tables, E extends Events> extends ProjectionSources<S, E> {
   /** The tables that the projection writes, by their names in the store. */
   readonly tables: O;
+  /** The functions that update `tables` for each event and each changed source row; see {@link Folds}. */
   readonly on: NoInfer<Folds<O, S, E>>;
 }
 

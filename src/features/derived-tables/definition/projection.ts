@@ -71,11 +71,14 @@ export interface AnyProjection extends ProjectionSources<Tables, Events> {
 }
 
 /**
- * Defines a projection: tables that are computed from the changes and events of a store. For a single value, see
- * `valueProjection`. If you pass the projection to a store, each transaction updates its tables, and its batch includes
- * these changes; nothing else can write them. If you pass it to `store.project`, it follows the log asynchronously.
+ * Defines a projection: tables that are derived from a store's row changes and events, like a materialized view. For a
+ * single value, see `valueProjection`.
  *
- * Folds must be pure functions of their arguments. Those of changes run first, in their order, then those of events.
+ * In a store's `projections` option, the projection is updated within each transaction, and the batch includes its
+ * changes; nothing else can write its tables. Passed to `store.project`, it follows the log asynchronously instead.
+ *
+ * The functions in `on`, called folds, must be pure. For each batch, the folds of changes run first, in the order of
+ * the changes, and then the folds of events.
  *
  * @param options the name and version, the sources, the tables and the folds; see {@link TableProjection}
  * @returns the definition, for `createStore({ projections: […] })` and similar functions

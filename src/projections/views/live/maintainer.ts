@@ -11,7 +11,10 @@ export interface Stamped<A> {
   readonly value: A;
 }
 
-/** Compares two results of a live query: equal results are emitted once. Structural by default. */
+/**
+ * The `equal` option of a live query: returns true if a new result equals the previous one, and is therefore not
+ * emitted. Default: deep equality.
+ */
 export type Equality<A> = (a: A, b: A) => boolean;
 
 /** A store creates one instance for all queries that name the class. */
