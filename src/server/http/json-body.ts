@@ -14,10 +14,10 @@ export async function readJson(incoming: Incoming, limits: ServerLimits): Promis
     throw badRequest('', 'could not be read to its end');
   });
   if (body === undefined) throw limitExceeded(limits, 'bodyBytes');
-  const json = body instanceof Uint8Array ? parse(body, incoming) : body.parsed;
+  const json = 'parsed' in body ? body.parsed : parse(body, incoming);
   if (isDeeper(json, limits.bodyDepth)) throw limitExceeded(limits, 'bodyDepth');
   // A body that the host has parsed may have come without a length, or compressed.
-  if (!(body instanceof Uint8Array) && new TextEncoder().encode(JSON.stringify(json)).length > limits.bodyBytes)
+  if ('parsed' in body && new TextEncoder().encode(JSON.stringify(json)).length > limits.bodyBytes)
     throw limitExceeded(limits, 'bodyBytes');
   return json;
 }

@@ -1,3 +1,5 @@
+import { runInNewContext } from 'node:vm';
+
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { createStore } from '../../../src/entries/index.js';
@@ -18,10 +20,17 @@ const echo = { id: '1', name: 'echo', input: 1 };
 
 afterEach(() => {
   vi.restoreAllMocks();
+  vi.unstubAllGlobals();
   vi.useRealTimers();
 });
 
 describe('serve', () => {
+  it('reads a body where the global Uint8Array is not that of Node, as in jsdom', async () => {
+    const { post } = servedBank();
+    vi.stubGlobal('Uint8Array', runInNewContext('Uint8Array'));
+    expect((await post(echo)).body).toMatchObject({ status: 'accepted', value: 1 });
+  });
+
   it.each([
     ['authenticate', { authenticate: undefined }],
     ['limit', { limit: {} }],
