@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { defineConfig, type MarkdownRenderer } from 'vitepress';
 
 import { siteLink } from '../src/links.js';
-import { addAnchors } from '../src/markdown.js';
+import { addAnchors, addColumnLabels } from '../src/markdown.js';
 import { sidebars, topNavigation } from '../src/navigation.js';
 import { htmlFolder, pagesFolder, site } from '../src/paths.js';
 import { searchOptions } from '../src/search.js';
@@ -40,7 +40,10 @@ export default defineConfig({
   ignoreDeadLinks: true, // see broken-links.ts
   markdown: {
     attrs: { disable: true },
-    preConfig: (markdown) => markdown.core.ruler.push('github-anchors', ({ tokens }) => addAnchors(tokens)),
+    preConfig: ({ core: { ruler } }) => {
+      ruler.push('github-anchors', ({ tokens }) => addAnchors(tokens));
+      ruler.push('column-labels', ({ tokens }) => addColumnLabels(tokens));
+    },
     config: (markdown) => markdown.use(siteLinks).use(plainBraces),
   },
   transformPageData: ({ frontmatter }) => {

@@ -22,6 +22,18 @@ export function linksIn(tokens: readonly Token[]): string[] {
     .flatMap((token) => token.attrGet('href') ?? token.attrGet('src') ?? []);
 }
 
+/** Gives each cell of a table the heading of its column, which a narrow screen shows above the cell. */
+export function addColumnLabels(tokens: readonly Token[]): void {
+  let labels: string[] = [];
+  let column = 0;
+  for (const [at, token] of tokens.entries()) {
+    if (token.type === 'table_open') labels = [];
+    else if (token.type === 'tr_open') column = 0;
+    else if (token.type === 'th_open') labels.push(textOf(tokens[at + 1]!));
+    else if (token.type === 'td_open') token.attrSet('data-label', labels[column++] ?? '');
+  }
+}
+
 /**
  * Gives headings the ids that they have on GitHub. A table row that begins with code, such as an option or an error
  * code, gets an id too, so that the search can lead to it.

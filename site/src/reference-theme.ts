@@ -60,14 +60,14 @@ function reExports(context: MarkdownThemeContext, models: readonly ReferenceRefl
 }
 
 function callable(context: MarkdownThemeContext, { signatures = [], comment: shared }: DeclarationReflection): string {
-  // TypeDoc repeats the comment of the first overload on those that have none.
-  const shown = new Set<string>();
-  const overloads = signatures.map((signature) => {
+  // TypeDoc repeats the comment of the first overload on those that have none, so these are shown together.
+  const titlesByText = new Map<string, string[]>();
+  for (const signature of signatures) {
     const text = described(context, signature.comment ?? shared, signature.parameters);
-    const isNew = !shown.has(text);
-    shown.add(text);
-    return paragraphs(asSignature(context.partials.signatureTitle(signature)), isNew ? text : '');
-  });
+    const title = asSignature(context.partials.signatureTitle(signature));
+    titlesByText.set(text, [...(titlesByText.get(text) ?? []), title]);
+  }
+  const overloads = [...titlesByText].map(([text, titles]) => paragraphs(...titles, text));
   const types = signatures.flatMap(({ parameters = [], type }) => [...parameters.map((one) => one.type), type]);
   return paragraphs(...overloads, typeLinks(context, types));
 }

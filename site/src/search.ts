@@ -10,7 +10,7 @@ export function searchOptions(): DefaultTheme.LocalSearchOptions {
   const sections = searchedSections();
   return {
     _render: () => '',
-    detailedView: false,
+    detailedView: true,
     miniSearch: {
       _splitIntoSections: (file) => sections.get(relative(pagesFolder, file).replaceAll('\\', '/')) ?? [],
       options: { processTerm: stemOf },

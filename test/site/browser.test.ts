@@ -8,6 +8,7 @@ import { openPages } from '../support/network/chromium-pages.js';
 import { root } from '../support/repository/repository.js';
 
 const RESULTS = `[...document.querySelectorAll('a.result')].map((link) => link.getAttribute('href'))`;
+const CUT_TABLES = `[...document.querySelectorAll('table')].filter((one) => one.scrollWidth > one.clientWidth).length`;
 
 let server: PreviewServer;
 let origin: string;
@@ -50,6 +51,7 @@ it('finds topics in the manual, and names in the reference', async () => {
   };
   await expectFound('delete personal data', 3, /^\/docs\/erasure\.html/);
   await expectFound('firstWhere', 3, /^\/reference\/memoir\/interfaces\/Store\.html#firstwhere$/);
+  await expectFound('full text search', 1, /^\/docs\/faq\.html/);
   await expectFound('backup', 1, /^\/docs\/(?!adr)/);
   await expectFound('OffsetCompacted', 1, /^\/docs\/errors\.html#row-offsetcompacted$/);
   await page.keyboard.press('Enter');
@@ -83,5 +85,6 @@ it('fits a narrow screen, also with wide tables', async () => {
   for (const path of pages) {
     await page.goto(`${origin}/${path}`, { waitUntil: 'networkidle' });
     expect(await page.evaluate('document.documentElement.scrollWidth'), path).toBe(375);
+    expect(await page.evaluate(CUT_TABLES), path).toBe(0);
   }
 });
