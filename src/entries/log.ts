@@ -17,3 +17,4 @@ export type {
   SnapshotStore,
   WrittenSchema,
 } from '../log/byte-log.js';
+export type { DurationHistogram } from '../platform/duration-histogram.js';

@@ -33,7 +33,7 @@ export function wordProblems(entry: Parsed): string[] {
 /** Exports of an entry without a description, and functions and classes without an example. */
 export function documentationProblems(entry: Parsed, files: readonly Parsed[]): string[] {
   const byPath = new Map(files.map((file) => [file.path, file]));
-  return entry.exports.flatMap(({ name, local, from }) => {
+  return entry.exports.flatMap(({ name, local, kind, from }) => {
     const path = from === undefined ? entry.path : posix.join(posix.dirname(entry.path), from.replace(/\.js$/, '.ts'));
     const file = byPath.get(path);
     if (file === undefined) return [`${name} comes from ${path}, which is not there`];
@@ -48,7 +48,8 @@ export function documentationProblems(entry: Parsed, files: readonly Parsed[]): 
     const needsExample = found.some((one) =>
       /^(TSDeclareFunction|FunctionDeclaration|ClassDeclaration)$/.test(one.type),
     );
-    if (!needsExample || documented.some((one) => one.doc!.includes('@example'))) return [];
+    // Users cannot construct a class that is exported as a type.
+    if (!needsExample || kind === 'type' || documented.some((one) => one.doc!.includes('@example'))) return [];
     return [`${path}:${line} exports ${name} without an @example`];
   });
 }
