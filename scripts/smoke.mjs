@@ -48,6 +48,32 @@ export const view = store.now();
 export const scan = store.now().tasks.scan('byQueue');
 export const size = store.live((db) => db.tasks.size);
 `;
+// Their types have parts that no entry exports. The last is of an entry that the program does not import.
+const INFERRED = `import * as t from 'io-ts';
+import { createStore, table, valueProjection } from 'memoir';
+import { connect } from 'memoir/client';
+import { commandOn } from 'memoir/commands';
+import { createFsm } from 'memoir/fsm';
+import { queryOn } from 'memoir/query';
+import { serve, sessionTables } from 'memoir/server';
+
+const Task = t.strict({ id: t.string, done: t.boolean });
+export const tables = { tasks: table(Task, { primaryKey: 'id' }), ...sessionTables() };
+export const events = { Done: Task };
+export const done = valueProjection({ name: 'done', events, value: t.number, initial: 0, on: { Done: (n) => n + 1 } });
+export const store = createStore({ tables, events, projections: [done] });
+export const change = store.lastBatch()?.changes[0];
+export const emitted = store.lastBatch()?.events[0];
+export const streamed = [...store.stream('t1').read()][0];
+export const query = queryOn(tables);
+export const open = query('tasks', { where: { done: false } });
+export const commands = { put: commandOn(tables)(Task, (tx, task) => void tx.tasks.put(task)) };
+export const fsm = createFsm({ tables, commands });
+export const handler = serve(store, { commands, authenticate: () => ({ user: { id: 'ada' } }) });
+export const client = connect({ url: '/api', tables, commands, user: { id: 'ada' } });
+export const { transact, addIndex } = store;
+export const opened = (plan: import('memoir').LogPlan) => plan.open().then((log) => log.positions);
+`;
 const REQUIRE = `const { createStore } = require('memoir');
 const { tryTransact } = require('memoir/fp');
 if (typeof createStore !== 'function') throw new Error('no createStore');
@@ -147,6 +173,7 @@ function createProject(name) {
     'package.json': '{"private":true,"type":"module"}',
     'consumer.mjs': CONSUMER,
     'consumer.ts': CONSUMER + MISUSE + EXPORTS,
+    'inferred.ts': INFERRED,
     'require.cjs': REQUIRE,
     'readme.ts': README,
     'inspector.mjs': INSPECTOR,
@@ -180,7 +207,7 @@ function checkParts() {
 function checkTypes(where) {
   check(`its types check ${where}`, () => {
     const compilerOptions = { target: 'es2022', declaration: true, ...STRICT, ...CHECKERS[where] };
-    write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['consumer.ts', 'readme.ts'] }));
+    write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['consumer.ts', 'inferred.ts', 'readme.ts'] }));
     run(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', '.']);
   });
 }

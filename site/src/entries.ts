@@ -18,7 +18,7 @@ const DEPRECATED_SPECIFIER = /\/\*\*[\s*]*@deprecated[^]*?\*\/\s*[\w ]+,/g;
 export function entries(): { name: string; file: string }[] {
   const { exports } = JSON.parse(read(repository, 'package.json')) as Manifest;
   return Object.entries(exports).flatMap(([subpath, target]) => {
-    if (typeof target === 'string' || subpath === './internal') return [];
+    if (typeof target === 'string' || subpath.startsWith('./internal')) return [];
     return { name: subpath.replace('.', 'memoir'), file: target.types.replace('./dist/', 'src/').replace('.d.', '.') };
   });
 }

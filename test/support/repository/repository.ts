@@ -29,9 +29,11 @@ export function filesIn(folder: string, accepts: (path: string) => boolean = () 
 /** The source files of the entries that package.json exports. */
 export function entryFiles(): string[] {
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
-    readonly exports: Readonly<Record<string, string | { readonly default: string }>>;
+    readonly exports: Readonly<Record<string, string | { readonly default?: string }>>;
   };
   return Object.values(manifest.exports).flatMap((target) =>
-    typeof target === 'string' ? [] : [target.default.replace('./dist/', 'src/entries/').replace(/\.js$/, '.ts')],
+    typeof target === 'string' || target.default === undefined
+      ? []
+      : [target.default.replace('./dist/', 'src/entries/').replace(/\.js$/, '.ts')],
   );
 }
