@@ -165,6 +165,7 @@ describe('a check', () => {
       export const D = 1;
     `;
     expect(documentationProblems(entry, [entry, file('src/a.ts', a)])).toEqual([
+      'src/a.ts:6 exports B without a sentence that says what it is',
       'src/a.ts:8 exports c without an @example',
       'src/a.ts:9 exports D without a sentence that says what it is',
     ]);

@@ -18,6 +18,7 @@ interface Changed<N, K, Kind, Before, After> {
   readonly after: After;
 }
 
+/** What a change did to its row. */
 export type ChangeKind = 'insert' | 'update' | 'delete';
 
 /**

@@ -30,9 +30,9 @@ export interface LogCaps {
   /** The size limit of a body, in bytes. */
   readonly bodyBytesMax: number;
   /**
-   * How durable an entry is once its append has resolved. `memory`: it ends with the process. `os`: the operating
-   * system has it, in a replicated log that of most machines, so a power cut can lose it. `fsync`: it is on the disk.
-   * `quorum`: it is on the disks of most machines.
+   * How durable an entry is once its append has resolved. `memory`: it is lost when the process ends. `os`: it is
+   * in the operating system's cache (on a majority of machines, if the log is replicated), so a power cut can lose it.
+   * `fsync`: it is on the disk. `quorum`: it is on the disks of a majority of machines.
    */
   readonly durability: 'memory' | 'os' | 'fsync' | 'quorum';
 }
@@ -112,8 +112,8 @@ export interface LogChange {
   /** The new body of an entry; undefined if it stays. */
   readonly entry: (entry: LogEntry) => Uint8Array | undefined;
   /**
-   * The new bytes of a snapshot, or the given ones if it stays. Undefined if it is to be removed: it is damaged, or it
-   * cannot be changed, and newer ones have been. So pass the newest first.
+   * Returns the new bytes of a snapshot, or the given bytes if it is unchanged. Returns undefined if the snapshot is to
+   * be removed: it is damaged, or it cannot be changed and a newer one replaces it. So pass the newest snapshot first.
    */
   readonly snapshot: (bytes: Uint8Array) => Promise<Uint8Array | undefined>;
 }
@@ -158,6 +158,7 @@ export interface ConsumerPosition {
   readonly status?: ConsumerStatus;
 }
 
+/** Stores the positions of a log's named consumers. */
 export interface PositionStore {
   load(): Promise<readonly ConsumerPosition[]>;
   /** Replaces all positions, atomically. */

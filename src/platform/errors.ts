@@ -1,5 +1,5 @@
-/** The codes of all errors. The union is closed, so a `switch` over `error.code` can be exhaustive. */
 // prettier-ignore
+/** The codes of all errors. The union is closed, so a `switch` over `error.code` can be exhaustive. */
 export type ErrorCode =
   // defining a table or a store
   | 'DefinitionInvalid'

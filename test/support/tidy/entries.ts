@@ -41,9 +41,7 @@ export function documentationProblems(entry: Parsed, files: readonly Parsed[]): 
     if (found.length === 0) return [`${name} is not declared in ${path}`];
     const documented = found.filter((one) => one.doc !== undefined);
     const { doc, line } = documented[0] ?? found[0]!;
-    // Types need no description: their members have one.
-    const isType = found.every((one) => /^TS(Interface|TypeAlias)Declaration$/.test(one.type));
-    if (!isType && !/^\s*\S[^@]*[.:;!?]/.test(doc ?? ''))
+    if (!/^\s*\S[^@]*[.:;!?]/.test(doc?.replaceAll('{@link', '') ?? ''))
       return [`${path}:${line} exports ${name} without a sentence that says what it is`];
     const needsExample = found.some((one) =>
       /^(TSDeclareFunction|FunctionDeclaration|ClassDeclaration)$/.test(one.type),
