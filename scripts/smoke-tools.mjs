@@ -11,6 +11,8 @@ export const TOOLS = [
   'bun@1.5.0',
   'deno@2.9.6',
   'fastify@5.12.10',
+  'typescript@5.9.3',
+  'arktype@3.0.7',
 ];
 
 /** The first block of code in a language that follows a text in a page of the docs. */
@@ -91,6 +93,13 @@ export function checkTools(project) {
   const { folder, check, write, run, expectOutput } = project;
   const node = process.execPath;
   checkJest(project);
+
+  // The repository is checked with TypeScript 7. Version 5 gives up earlier on the large types of ArkType.
+  check('its types check with TypeScript 5', () => {
+    write('arktype.ts', blockIn('schemas.md', 'With ArkType', 'ts'));
+    const options = ['--strict', '--declaration', '--skipLibCheck', '--module', 'nodenext', '--outDir', 'typescript-5'];
+    run(node, ['node_modules/typescript/bin/tsc', ...options, 'arktype.ts', 'inferred.ts', 'readme.ts']);
+  });
 
   write('main.js', DURABLE);
   const ids = [];

@@ -42,7 +42,10 @@ type DeepReadonly<T> = T extends string | number | bigint | boolean | Date | Uin
       ? { readonly [F in keyof T]: DeepReadonly<T[F]> }
       : T;
 
-/** Refuses a Standard Schema whose output is not among its inputs. Any io-ts codec passes. */
+/**
+ * Refuses a Standard Schema whose output is not among its inputs. Any io-ts codec passes. Use it as the constraint of a
+ * type parameter: TypeScript 5 exceeds its depth limit on the intersection of an ArkType schema with this type.
+ */
 export interface AcceptsOwnOutput<C> {
   readonly '~standard'?: [TypeOf<C>] extends [StandardInput<C>]
     ? unknown
