@@ -143,8 +143,10 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    * const store = createStore({ tables: { tasks } });
    * store.transact((tx) => tx.tasks.insert({ id: 't1', done: false }));
    * store.transact((tx) => tx.tasks.update('t1', { done: true }));
-   * store.close(); // or the loop would wait for more
-   * for await (const { offset } of store.follow({ from: 1 })) console.log(offset); // 1, then 2
+   * for await (const { offset } of store.follow({ from: 1 })) {
+   *   console.log(offset); // 1, then 2
+   *   if (offset === store.head) break; // or the loop would wait for more
+   * }
    * ```
    */
   follow<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
