@@ -90,7 +90,8 @@ export class Responder {
   }
 }
 
-/** True for the reason of a signal that was aborted without one. */
+/** True for the reason of a signal that was aborted without one. jsdom replaces the global `DOMException`. */
 function isAbort(reason: unknown): boolean {
-  return reason instanceof DOMException && reason.name === 'AbortError';
+  const isDomException = Object.prototype.toString.call(reason) === '[object DOMException]';
+  return isDomException && (reason as DOMException).name === 'AbortError';
 }

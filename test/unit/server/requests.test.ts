@@ -201,6 +201,16 @@ describe('a stream', () => {
     expect(onError).toHaveBeenCalledOnce();
   });
 
+  it('reports no error when its client goes away, also where DOMException is replaced, as in jsdom', async () => {
+    vi.stubGlobal('DOMException', class extends Error {});
+    const onError = vi.fn<(error: unknown) => void>();
+    const controller = new AbortController();
+    const response = await servedStream(waiting, { onError })(get(controller.signal));
+    controller.abort();
+    await response.text();
+    expect(onError).not.toHaveBeenCalled();
+  });
+
   it('counts as a connection of its user until it is cancelled or aborted', async () => {
     const handler = servedStream(waiting, { limits: { connectionsPerUser: 1 } });
     const first = await handler(get());
