@@ -33,6 +33,13 @@ openStore({ tables: { runs }, log: fileLog({ dir: 'runs' }) }).then(async (store
   await store.close();
 });
 `;
+const ARKTYPE_COMMAND = `import { connect } from 'memoir/client';
+import { commandOn } from 'memoir/commands';
+
+const commands = { add: commandOn({ users })(User, (tx, user) => void tx.users.put(user)) };
+const client = connect({ url: '/api', tables: { users }, commands, user: { id: 'ada' } });
+export const added = client.run('add', { id: 'ada', email: 'ada@example.com', at: new Date() });
+`;
 const FAKE_TIMERS = `import { mkdtempSync } from 'node:fs';
 import { expect, jest, test } from '@jest/globals';
 import * as t from 'io-ts';
@@ -96,7 +103,7 @@ export function checkTools(project) {
 
   // The repository is checked with TypeScript 7. Version 5 gives up earlier on the large types of ArkType.
   check('its types check with TypeScript 5', () => {
-    write('arktype.ts', blockIn('schemas.md', 'With ArkType', 'ts'));
+    write('arktype.ts', blockIn('schemas.md', 'With ArkType', 'ts') + ARKTYPE_COMMAND);
     const options = ['--strict', '--declaration', '--skipLibCheck', '--module', 'nodenext', '--outDir', 'typescript-5'];
     run(node, ['node_modules/typescript/bin/tsc', ...options, 'arktype.ts', 'inferred.ts', 'readme.ts']);
   });

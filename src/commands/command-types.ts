@@ -5,6 +5,7 @@ import type {
   StandardSchema,
   Tables,
   Transaction,
+  TypeOf,
   WrittenOf,
 } from '../entries/index.js';
 import type { Caller, User } from '../protocol/caller.js';
@@ -42,6 +43,16 @@ export interface Command<S extends Tables, I, A, E extends EventSchemas = NoEven
   readonly handler: Handler<S, I, A, E>;
   /** The version of the input, and the conversions from older versions. */
   readonly options: CommandOptions<unknown>;
+}
+
+/** A command whose input has the Standard Schema `C`. */
+export interface SchemaCommand<S extends Tables, C extends StandardSchema, A, E extends EventSchemas> extends Command<
+  S,
+  TypeOf<C>,
+  A,
+  E
+> {
+  readonly schema: C;
 }
 
 /** The version of a command's input, and how to read older versions. */

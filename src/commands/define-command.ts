@@ -3,7 +3,7 @@ import { outputCodec } from '../entries/internal.js';
 import type { Codec, EventSchemas, NoEvents, Schema, StandardSchema, Tables, TypeOf } from '../entries/index.js';
 import type { User } from '../protocol/caller.js';
 import { Rejection } from './rejection.js';
-import type { CallInfo, Command, CommandOptions, EntryInfo, Handler } from './command-types.js';
+import type { CallInfo, Command, CommandOptions, EntryInfo, Handler, SchemaCommand } from './command-types.js';
 
 /**
  * Defines a command from the codec of its input and a handler. The handler must be deterministic: it may depend only on
@@ -16,7 +16,7 @@ export interface DefineCommand<S extends Tables, E extends EventSchemas = NoEven
     schema: C,
     handler: Handler<S, TypeOf<C>, A, E, Info>,
     options?: CommandOptions<TypeOf<C>, Schema>,
-  ): Command<S, TypeOf<C>, A, E> & { readonly schema: C };
+  ): SchemaCommand<S, C, A, E>;
   <C extends Codec, A>(
     codec: C,
     handler: Handler<S, TypeOf<C>, A, E, Info>,
