@@ -4,11 +4,11 @@ import type { DomainEvent, Events, NoEvents } from '../codecs/definitions/event-
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { WrittenOf } from '../codecs/standard-schema/standard-types.js';
 import type { Batch, Change, Meta } from '../log/batch.js';
-import type { TableWriter, Writers } from '../projections/views/view-types.js';
+import type { Writers } from '../projections/views/view-types.js';
 import type { Expectation } from './expectation.js';
 
 /**
- * The `tx` that the body of a transaction gets. It has a {@link TableWriter} for each table, under the table's name,
+ * The `tx` that the body of a transaction gets. It has a `TableWriter` for each table, under the table's name,
  * the {@link TransactionTools}, and an {@link Emitter} if the store has events.
  */
 export type Transaction<S extends Tables, E extends Events = NoEvents> = Writers<S> & TransactionTools & EmitterOf<E>;
