@@ -8,7 +8,7 @@ export function compactCommand(terminal: Terminal): Command {
   return new Command('compact')
     .description(
       'Delete old batches to free disk space. Rows stay as they are, but older states are gone. ' +
-        'Stop the program first.',
+        'Only whole files from before the two newest snapshots are deleted. Stop the program first.',
     )
     .argument('<data>', 'the data folder')
     .addOption(countOption('--keep <batches>', 'how many of the newest batches to keep').makeOptionMandatory())
