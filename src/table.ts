@@ -53,14 +53,14 @@ const checkConstraints: CheckConstraints = (options, codec, fields, primaryKey) 
  * ```
  */
 export function table<
-  C extends Schema & AcceptsOwnOutput<C>,
+  C extends Schema,
   const P extends PrimaryField<R> | readonly [PrimaryField<R>, ...PrimaryField<R>[]],
   const I extends Readonly<Record<string, IndexSpec<R>>>,
   const F extends Readonly<Record<string, Reference<R>>> = NoReferences,
   // Names the row type for the parameters. The result does not use it, or it would be inferred from the expected type.
   R = TypeOf<C>,
 >(
-  codec: C,
+  codec: C & NoInfer<AcceptsOwnOutput<C>>,
   options: TableOptions<R, P, I> & ReferenceOptions<R, P, F>,
 ): Table<TypeOf<C>, PrimaryKey<TypeOf<C>, P>, Declared<I>, StandardInput<C>, NoInfer<Known<F>>> {
   return defineTable(readSchema(codec, true), options as never, checkConstraints) as never;

@@ -6,7 +6,7 @@ import type { Problem } from '../protocol/problem.js';
 import type { Query } from '../entries/query.js';
 
 /** Options of `connect`. */
-export interface ConnectOptions<S extends Tables, C> {
+export interface ConnectOptions<S extends Tables, C, U extends User = User> {
   /** Where the handler of `serve` is mounted, such as `/api`. */
   readonly url: string | URL;
   /** The tables that the server has, or some of them. */
@@ -16,7 +16,7 @@ export interface ConnectOptions<S extends Tables, C> {
   /**
    * The logged-in user, as the server's `authenticate` finds it. Handlers get this user when they run on the client.
    */
-  readonly user: User | UserLiteral;
+  readonly user: U;
   /** Headers for each request, such as `authorization`. A function is called each time, so it can renew a token. */
   readonly headers?: HeaderFields | (() => HeaderFields | Promise<HeaderFields>);
   /** Replaces the global `fetch`, for example to send cookies to another origin. */
@@ -36,9 +36,6 @@ export interface ConnectOptions<S extends Tables, C> {
    */
   readonly onError?: (error: unknown) => void;
 }
-
-/** Lets an object literal have further properties. A value whose type is an interface fits only `User`. */
-type UserLiteral = User & Readonly<Record<string, unknown>>;
 
 type HeaderFields = Readonly<Record<string, string>>;
 

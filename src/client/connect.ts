@@ -2,7 +2,7 @@ import { BehaviorSubject, type Observable } from 'rxjs';
 
 import { MemoirError, type Position, type Tables } from '../entries/core.js';
 import type { Commands } from '../entries/commands.js';
-import { callInfo, sequenceId } from '../protocol/caller.js';
+import { callInfo, sequenceId, type User } from '../protocol/caller.js';
 import { inputReader } from '../protocol/command-input.js';
 import type { CommandsResponse, Refusal } from '../protocol/commands.js';
 import { digestOfInput } from '../protocol/definitions.js';
@@ -35,9 +35,11 @@ import { isUnreadable, linesOf, needOf, poster, ServerError, type Post } from '.
  * await desk.run('close', { id: 17 });
  * ```
  */
-export function connect<S extends Tables, C extends Readonly<Record<string, object>> = Record<never, never>>(
-  options: ConnectOptions<S, C>,
-): Client<S, C> {
+export function connect<
+  S extends Tables,
+  C extends Readonly<Record<string, object>> = Record<never, never>,
+  U extends User = User,
+>(options: ConnectOptions<S, C, U>): Client<S, C> {
   checkConnectOptions(options);
   return new SyncedClient(options);
 }

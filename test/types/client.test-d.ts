@@ -16,7 +16,7 @@ it('takes a user with further properties', () => {
   connect({ url: '/api', tables, user: { id: 'ada', team: 'web' } });
   connect({ url: '/api', tables, user: member });
   connect({ url: '/api', tables, user: { id: 1 } });
-  expectTypeOf(options.user).toExtend<User>();
+  expectTypeOf(options.user).toEqualTypeOf<User>();
   expectTypeOf(options.user.id).toEqualTypeOf<string | number>();
 });
 

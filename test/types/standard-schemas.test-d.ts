@@ -82,6 +82,12 @@ describe('a table of a Standard Schema', () => {
     table(Order, { primaryKey: 'id', indexes: { byName: ['name'] } });
   });
 
+  it('can be a type parameter of a helper', () => {
+    type Options<C extends z.ZodType> = Parameters<typeof valueProjection<'last', C>>[0];
+    const define = <C extends z.ZodType>(options: Options<C>) => valueProjection<'last', C>(options);
+    expectTypeOf(define({ name: 'last', value: z.number(), initial: 0, on: {} }).read).returns.toEqualTypeOf<number>();
+  });
+
   it('must accept its own output', () => {
     // @ts-expect-error it returns a number for a string
     table(Paid, { primaryKey: 'currency' });

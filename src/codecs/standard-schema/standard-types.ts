@@ -43,11 +43,13 @@ type DeepReadonly<T> = T extends string | number | bigint | boolean | Date | Uin
       : T;
 
 /**
- * Refuses a Standard Schema whose output is not among its inputs. Any io-ts codec passes. Use it as the constraint of a
- * type parameter: TypeScript 5 exceeds its depth limit on the intersection of an ArkType schema with this type.
+ * Refuses a Standard Schema whose output is not among its inputs. Any io-ts codec passes. For a valid schema, this is
+ * `unknown`, because TypeScript 5 exceeds its depth limit on the intersection of an ArkType schema with an object.
  */
-export interface AcceptsOwnOutput<C> {
-  readonly '~standard'?: [TypeOf<C>] extends [StandardInput<C>]
-    ? unknown
-    : { readonly 'the schema must accept its own output, because an update validates the stored row': never };
-}
+export type AcceptsOwnOutput<C> = [TypeOf<C>] extends [StandardInput<C>]
+  ? unknown
+  : {
+      readonly '~standard'?: {
+        readonly 'the schema must accept its own output, because an update validates the stored row': never;
+      };
+    };

@@ -151,14 +151,14 @@ export function projection<
  */
 export function valueProjection<
   const N extends string,
-  C extends Schema & AcceptsOwnOutput<C>,
+  C extends Schema,
   S extends Tables = Readonly<Record<never, never>>,
   E extends Events = NoEvents,
 >(
   options: ProjectionSources<S, E> & {
     readonly name: N;
     /** The codec or Standard Schema of the value. */
-    readonly value: C;
+    readonly value: C & NoInfer<AcceptsOwnOutput<C>>;
     /** The value before the first fold. */
     readonly initial: TypeOf<C>;
     readonly on: NoInfer<ValueFolds<TypeOf<C>, S, E>>;

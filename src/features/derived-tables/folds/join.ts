@@ -29,7 +29,7 @@ export interface JoinOptions<N extends string, L extends Tables, O extends Table
   /** An index of each table, or `primaryKey`. Rows with equal keys are joined, so the keys need equally many parts. */
   readonly on: readonly [left: IndexName<L>, right: IndexName<O>];
   /** The codec or Standard Schema of the joined rows. */
-  readonly row: C;
+  readonly row: C & NoInfer<AcceptsOwnOutput<C>>;
   /** The primary key of the joined rows. It must be unique for each pair: pairs with the same key share one row. */
   readonly primaryKey: P;
   /** Indexes of the resulting table. */
@@ -79,7 +79,7 @@ export function join<
   const N extends string,
   const L extends Tables,
   const O extends Tables,
-  C extends Schema & AcceptsOwnOutput<C>,
+  C extends Schema,
   const P extends KeyFields<R>,
   const I extends IndexesFor<R>,
   R = TypeOf<C>,
