@@ -1,5 +1,3 @@
-import { runInNewContext } from 'node:vm';
-
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { createStore } from '../../../src/entries/index.js';
@@ -27,7 +25,7 @@ afterEach(() => {
 describe('serve', () => {
   it('reads a body where the global Uint8Array is not that of Node, as in jsdom', async () => {
     const { post } = servedBank();
-    vi.stubGlobal('Uint8Array', runInNewContext('Uint8Array'));
+    vi.stubGlobal('Uint8Array', class extends Uint8Array {});
     expect((await post(echo)).body).toMatchObject({ status: 'accepted', value: 1 });
   });
 
