@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { isUint8Array } from 'node:util/types';
 
 import { BodyBuffer, type Incoming, type RequestHead } from '../http/exchange.js';
 
@@ -78,7 +79,7 @@ export class NodeIncoming implements Incoming {
 
 /** The body that a parser before the handler has read: `express.json`, `express.text` or `express.raw`. */
 function earlierBody(body: unknown, bytesMax: number): Awaited<ReturnType<Incoming['readBody']>> {
-  if (typeof body === 'object' && !(body instanceof Uint8Array)) return { parsed: body };
-  const bytes = body instanceof Uint8Array ? body : Buffer.from(typeof body === 'string' ? body : '');
+  if (typeof body === 'object' && !isUint8Array(body)) return { parsed: body };
+  const bytes = isUint8Array(body) ? body : Buffer.from(typeof body === 'string' ? body : '');
   return bytes.length > bytesMax ? undefined : bytes;
 }

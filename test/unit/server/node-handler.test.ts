@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { get, type IncomingMessage, type ServerResponse } from 'node:http';
 
 import express from 'express';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { nodeHandler } from '../../../src/entries/server-node.js';
 import type { RequestHead } from '../../../src/entries/server.js';
@@ -40,6 +40,14 @@ describe('nodeHandler', () => {
     expect(seen).toEqual([`${base}/commands`, 'Bearer ada', '/api']);
     expect((await post({ ...echo, input: 'x'.repeat(100) })).status).toBe(413);
     expect(await (await fetch(`${base}/other`)).text()).toBe('other');
+  });
+
+  it('reads the body of express.raw where the global Uint8Array is replaced, as in jsdom', async () => {
+    const base = await listen(express().use(express.raw({ type: '*/*' }), nodeHandler(servedBank().handler)));
+    vi.stubGlobal('Uint8Array', class extends Uint8Array {});
+    onTestFinished(() => void vi.unstubAllGlobals());
+    const response = await fetch(postRequest(echo, {}, `${base}/commands`));
+    expect(await response.json()).toMatchObject({ value: echo.input });
   });
 
   it('applies its limits to a body without a length that Express has parsed', async () => {
