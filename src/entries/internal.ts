@@ -1,4 +1,4 @@
-// What the entries of memoir and its command line need from each other. Any release may change it.
+// Internal code shared by memoir's entries and its command line. It can change in any release.
 export { concatBytes } from '../codecs/bytes/byte-arrays.js';
 export { outputCodec } from '../codecs/standard-schema/output-codec.js';
 export { equalPlain } from '../codecs/values/equality.js';

@@ -277,8 +277,8 @@ export async function freePorts(count: number): Promise<number[]> {
 }
 
 /**
- * A port looks free until its server has started, and while that server is killed. So that no other cluster takes it
- * meanwhile, in this process or another, this process holds the UDP port of the same number until it ends.
+ * Locks a port number until this process exits, by binding the UDP port with that number. Without a lock, another test
+ * could take the TCP port before its server starts, or while the server is down.
  */
 function reserve(port: number): Promise<boolean> {
   const socket = createSocket('udp4').unref();
