@@ -147,6 +147,7 @@ export class EncodedLog extends MemoryLog {
   reset(lineage: string, after: LogOrigin, isReplaced = false): void {
     if (isReplaced || lineage !== this.lineage || after.head < this.head) this.discontinuities++;
     this.lineage = lineage;
+    this.origin = after.head;
     this.epoch++;
     this.clear(after);
   }

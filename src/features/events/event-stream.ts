@@ -112,8 +112,9 @@ export class LoggedStream {
         reason: 'AsyncReadNeeded',
       });
     }
-    const advice = `the oldest readable one is ${floor}. Start there, or raise \`keep\` or \`retain\``;
-    throw new MemoirError('OffsetCompacted', `${event} has been removed; ${advice}`, fields);
+    const { cause, advice } = explainMissingEvents(log);
+    const message = `${event} ${cause}; the oldest readable one is ${floor}. Start there, or ${advice}`;
+    throw new MemoirError('OffsetCompacted', message, fields);
   }
 
   *#events({ from, to, reverse, limit }: Span): Generator<AnyStreamEvent, void, undefined> {
@@ -154,6 +155,17 @@ export class LoggedStream {
     const event = this.#tail.at(Math.max(0, position - first));
     return event === undefined ? undefined : { position: event.position, event };
   }
+}
+
+/** Why a log lacks the first events of a stream, and what prevents that. */
+function explainMissingEvents({ memory, archive }: RetainedLog): { cause: string; advice: string } {
+  const { origin, floor } = memory;
+  if (origin === 0) return { cause: 'has been removed', advice: 'raise `keep` or `retain`' };
+  const cause = 'is older than the snapshot from which this store began';
+  const advice = 'set `streamsAsState` before the events are written, so that snapshots include them';
+  if (archive === undefined && floor === origin + 1) return { cause: `${cause}, at batch ${origin}`, advice };
+  // A log does not record whether it never had a batch, or has removed it.
+  return { cause: `${cause}, or retention has removed it`, advice };
 }
 
 export function streamEvent(batch: Pick<AnyBatch, 'offset' | 'at' | 'id' | 'meta'>, event: AnyEvent): AnyStreamEvent {

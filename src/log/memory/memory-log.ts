@@ -35,6 +35,8 @@ export class MemoryLog implements Log {
   epoch = 0;
   discontinuities = 0;
   erasures = 0;
+  /** The offset of the state with which the log began, or began again. Above 0, that state came from a snapshot. */
+  origin: number;
   #floor: number;
   #head: number;
   #lastAt: number;
@@ -45,6 +47,7 @@ export class MemoryLog implements Log {
   /** @param after the batch before the first, if the log continues from a snapshot */
   constructor(lineage: string, after: LogOrigin = EMPTY, eventIndex?: EventIndex) {
     this.lineage = lineage;
+    this.origin = after.head;
     this.#floor = after.head + 1;
     this.#head = after.head;
     this.#lastAt = this.#belowAt = after.lastAt;
