@@ -26,3 +26,4 @@ export { LiveResult } from '../query/incremental/live-result.js';
 export { Router, type Watcher } from '../query/incremental/router.js';
 export type { Filter, Route } from '../query/incremental/routes.js';
 export type { ChangedRow } from '../query/incremental/step.js';
+export { IS_ASYNC } from '../store/is-async.js';

@@ -12,25 +12,20 @@ import {
   type Transaction,
   type Unchanged,
 } from '../entries/index.js';
+import { IS_ASYNC } from '../entries/internal.js';
+import { leftOrThrow, rightOrThrow } from './outcomes.js';
 
-/** The `right` value of `tryTransact`: the result of `transact`. */
+/** The `right` value of a transaction: the result of `transact`. */
 export type Transacted<S extends Tables, A, V extends EventSchemas = NoEvents> =
   | Appended<S, A, V>
   | Unchanged<A>
   | Repeated<S, V>;
 
-/** Thrown to abort the transaction when the body returns `left`. */
-class Left<E> extends Error {
-  constructor(readonly left: E) {
-    super('the body returned left');
-  }
-}
-
 /**
  * Like `transact`, but returns failures as values. The transaction is rolled back if the body returns `left` or throws;
  * a `MemoirError` is returned as `left`, and any other error is thrown.
  *
- * @param store the store to write to
+ * @param store a store whose transactions are synchronous; for others, use `transactTask`
  * @param body as for `transact`, but returns an `Either`
  * @param options as for `transact`
  * @returns `left` with the body's value or the `MemoirError`; `right` with the batch, whose `result` is the body's
@@ -54,28 +49,13 @@ export function tryTransact<S extends Tables, L, A, V extends EventSchemas = NoE
   body: (tx: Transaction<S, V>) => E.Either<L, A>,
   options: TransactOptions<S> = {},
 ): E.Either<L | MemoirError, Transacted<S, A, V>> {
-  const unwrapped = (tx: Transaction<S, V>): never => {
-    const outcome: unknown = body(tx);
-    if (!isEither<L, A>(outcome)) return refuse(outcome) as never;
-    if (E.isLeft(outcome)) throw new Left(outcome.left);
-    return outcome.right as never;
-  };
-  try {
-    return E.right(store.transact<never>(unwrapped, options));
-  } catch (error) {
-    if (error instanceof Left) return E.left(error.left as L);
-    if (error instanceof MemoirError) return E.left(error);
-    throw error;
+  if ((store as { readonly [IS_ASYNC]?: boolean })[IS_ASYNC] === true) {
+    const message = 'tryTransact cannot wait for the log of this store, so nothing was written: use transactTask';
+    return E.left(new MemoirError('OptionInvalid', message, { path: 'store' }));
   }
-}
-
-function isEither<L, A>(value: unknown): value is E.Either<L, A> {
-  const tag = typeof value === 'object' && value !== null ? (value as { readonly _tag?: unknown })._tag : undefined;
-  return tag === 'Left' || tag === 'Right';
-}
-
-/** Returns a promise, which `transact` refuses. @throws `OptionInvalid` for anything else */
-function refuse(value: unknown): unknown {
-  if (typeof (value as { readonly then?: unknown } | null | undefined)?.then === 'function') return value;
-  throw new MemoirError('OptionInvalid', 'the body of tryTransact must return an Either: return right(…) or left(…)');
+  try {
+    return E.right(store.transact<never>((tx) => rightOrThrow(body(tx)) as never, options));
+  } catch (error) {
+    return leftOrThrow<L>(error);
+  }
 }

@@ -7,6 +7,7 @@ import type { Projection } from '../features/derived-tables/definition/projectio
 import type { UndoMethod, Undone, UndoOptions } from '../features/undo/undo-types.js';
 import { undo } from '../features/undo/undo.js';
 import { type Position } from '../log/position.js';
+import { IS_ASYNC } from '../store/is-async.js';
 import { MemoirError } from '../platform/errors.js';
 import type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 import { AsyncTransactionRunner, type AnyAsyncBody } from '../features/async-transactions/async-transaction-runner.js';
@@ -65,6 +66,10 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     this.#writer = writer;
     this.#effects = effects;
     this.#startExpiryTimer();
+  }
+
+  get [IS_ASYNC](): boolean {
+    return this.#writer.isAsync === true;
   }
 
   get effects(): StoreEffects {

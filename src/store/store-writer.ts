@@ -3,6 +3,8 @@ import type { AnyBody, AnyTransactOptions } from '../txn/transaction-runner.js';
 
 /** How a store commits: in memory at once, or to a log outside the process. */
 export interface StoreWriter {
+  /** True if `transact` returns a promise. */
+  readonly isAsync?: boolean;
   /** True while there are calls of `transact` whose bodies may have yet to run. */
   readonly hasQueuedCalls?: boolean;
   /** @throws `StoreClosed`; `LogRefused` if the log has failed; `PendingFull` */

@@ -27,6 +27,7 @@ export interface SharedWriterParts extends BlockReceiverParts {
  * appended are reverted, and run again on the new state.
  */
 export class SharedWriter implements FullWriter {
+  readonly isAsync = true;
   readonly #parts: SharedWriterParts;
   readonly #receiver: BlockReceiver;
   /** Calls that have not ended. */

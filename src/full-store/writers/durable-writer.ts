@@ -41,6 +41,7 @@ const BUSY_SLICE_MS = 3;
 
 /** Commits to a log outside the process: a transaction is over when that log has its batch. */
 export class DurableWriter implements FullWriter {
+  readonly isAsync = true;
   readonly #parts: FullParts;
   readonly #queue: CommitQueue;
   readonly #durableLog: ByteLog;
