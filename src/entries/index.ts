@@ -104,6 +104,16 @@ export { openStore } from '../full-store/open-store.js';
 export { readLog, type ReadLogOptions } from '../full-store/read-log-batches.js';
 export { openReplica } from '../full-store/replication/open-replica.js';
 export { readSnapshot } from '../features/snapshots/read-snapshot.js';
+export { getTimer, listTimers } from '../features/timers/list-timers.js';
+export { retryTimer, schedule, unschedule } from '../features/timers/schedule.js';
+export type {
+  FiredTimers,
+  ListTimersOptions,
+  NextTime,
+  ScheduleOptions,
+  Timer,
+  TimerStats,
+} from '../features/timers/timer-types.js';
 export { undoStacks, type UndoStacks } from '../features/undo/undo-stacks.js';
 export { checkCompatibility, describeSchema, type SchemaSource } from '../features/schema-changes/compatibility.js';
 export { createStore } from '../full-store/create-store.js';

@@ -25,7 +25,7 @@ export interface FsmOptions<
   P extends readonly Projection[] = readonly [],
 > extends Omit<
   StoreOptions<S, E>,
-  'clock' | 'snapshot' | 'stateHash' | 'projections' | 'effects' | 'upgrades' | 'expiry' | 'clockJumpMax'
+  'clock' | 'snapshot' | 'stateHash' | 'projections' | 'effects' | 'upgrades' | 'expiry' | 'clockJumpMax' | 'timers'
 > {
   /** The commands by name, defined with `commandOn`. */
   readonly commands: C;
@@ -89,6 +89,7 @@ export function createFsm<
   if ('clock' in rest) throw invalid('a state machine has no option clock: it takes the time from its entries');
   if ('expiry' in rest || 'clockJumpMax' in rest)
     throw invalid('a state machine has no options for expiry: rows expire by the time of its entries');
+  if ('timers' in rest) throw invalid('a state machine has no option timers: its leader proposes timerEntries()');
   if ('snapshot' in rest) throw invalid('a state machine has no option snapshot: call restore() instead');
   if ('effects' in rest)
     throw invalid(
@@ -139,6 +140,13 @@ function createMachineStore(
     attach: (given: StoreSetup) => void (setup = given),
   };
   // With tables that this code does not define, a restored node would differ from one that has applied all entries.
-  const all = { idWindow: 1, drop: 'all', ...options, expiry: 'transactions', [MACHINE]: machine } as const;
+  const all = {
+    idWindow: 1,
+    drop: 'all',
+    ...options,
+    expiry: 'transactions',
+    timers: 'manual',
+    [MACHINE]: machine,
+  } as const;
   return { store: createStore(all), setup: setup! };
 }

@@ -22,6 +22,7 @@ import type { Retention } from '../projections/history/retention.js';
 import { createStoreParts, type StorePartsInit } from '../store/store-parts.js';
 import type { Committer } from '../txn/commit/committer.js';
 import type { FullSettings } from './full-settings.js';
+import { addTimers, type TimerParts } from '../features/timers/timers-feature.js';
 
 export interface FullPartsInit extends Pick<StorePartsInit, 'engine' | 'retained'> {
   readonly log: EncodedLog;
@@ -39,6 +40,7 @@ export type FullParts = {
   readonly writes: WriteMetrics;
 } & EventParts &
   ExpiryParts &
+  TimerParts &
   ErasureParts &
   EffectParts;
 
@@ -46,7 +48,7 @@ export type FullParts = {
 export function createFullParts(init: FullPartsInit): FullParts {
   const { settings, engine, log, metadata, pending = metadata } = init;
   if (metadata.hash !== undefined) metadata.hash.log = log;
-  const encodings = createEncodings(settings, engine);
+  const encodings = createEncodings(settings, engine, pending);
   const erasures = new Erasures<StoreErasure>(log);
   const coreInit: StorePartsInit = {
     ...init,
@@ -65,6 +67,7 @@ export function createFullParts(init: FullPartsInit): FullParts {
       ...addEvents(parts),
       ...addQuotas(parts),
       ...addExpiry(parts),
+      ...addTimers(parts),
       ...addProjections(parts, init.gaps),
       ...addEffects(parts),
       consumers: new Consumers({ ...parts, onError: settings.onError }),

@@ -40,6 +40,9 @@ import {
 import type { StoreOptions } from './types/options.js';
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { Releases } from '../codecs/schema-history/releases.js';
+import { TIMERS_TABLE } from '../codecs/schema/timers-schema.js';
+import { timerSettings, type TimerSettings } from '../features/timers/timers-feature.js';
+import { withTimerTable } from '../features/timers/timer-table.js';
 
 /** The checked options of a store with all features, with defaults filled in. */
 export interface FullSettings
@@ -50,6 +53,7 @@ export interface FullSettings
     ReferenceSettings,
     QuotaSettings,
     ExpirySettings,
+    TimerSettings,
     ProjectionSettings,
     EffectSettings,
     UpgradeSettings,
@@ -80,6 +84,8 @@ const OPTIONS = [
   'limits',
   'expiry',
   'clockJumpMax',
+  'timers',
+  'repeats',
   'personalMeta',
 ];
 
@@ -111,6 +117,7 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
     snapshot,
     stateHash,
     ...expirySettings(options),
+    ...timerSettings(options),
     upgrades,
     ...erasureSettings(options),
     purityCheckEvery: purityCheckInterval(options.checkPurity),
@@ -134,6 +141,9 @@ function resolveDefinitions(options: StoreOptions<Tables, Events>, isReadOnly: b
   if (outbox !== undefined) definitions = withOutboxTables(definitions);
   const streamPrefixes = streamPrefixesOf(options.streamsAsState, events.size > 0);
   if (streamPrefixes !== undefined) definitions = withStreamTables(definitions);
+  // A program that has a table of this name keeps it, and has no timers.
+  const hasTimers = events.size > 0 && !definitions.has(TIMERS_TABLE);
+  if (hasTimers) definitions = withTimerTable(definitions);
   definitions = inStoredForm(definitions);
   const linker = new TableLinker(options.tables, projections);
   const constrained = new Map(definitions);
@@ -144,6 +154,7 @@ function resolveDefinitions(options: StoreOptions<Tables, Events>, isReadOnly: b
     ...encodingSettings(options, resolved.definitions),
     definitions: isReadOnly ? definitions : constrained,
     derivedTables: new Set([...definitions.keys()].filter((name) => !own.has(name))),
+    unlistedTables: hasTimers ? [TIMERS_TABLE] : [],
     machine,
     events,
     streamPrefixes,

@@ -40,6 +40,7 @@ export interface ErrorFields {
     | 'RowsChanged'
     | 'ExpiredRowStuck'
     | 'EffectFailed'
+    | 'TimerParked'
     | 'ClockJumped'
     | 'AsyncReadNeeded'
     | 'DiskFilling'

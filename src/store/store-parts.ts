@@ -90,7 +90,7 @@ export function createStoreParts<P>(init: StorePartsInit, addFeatures: (parts: S
   });
   retention.onMaintenanceNeeded = () => trimming.start();
   const tables = new Set(engine.tables.keys());
-  const classes = new FacadeClasses(tables, [...settings.derivedTables], development);
+  const classes = new FacadeClasses(tables, [...settings.derivedTables], development, settings.unlistedTables);
   const views = new ViewFactory({ engine, log, retained, retention, classes, reclaimer });
   const liveQueries = new LiveQueries({ log, feed, views, retention, subscribers, onError, development });
   const streams = createStreams(

@@ -13,6 +13,8 @@ export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'table
   readonly definitions: ReadonlyMap<string, TableDefinition>;
   /** The tables that only the store writes, for example those of projections. Transactions can read them. */
   readonly derivedTables: ReadonlySet<string>;
+  /** Those of them that views and transactions do not enumerate. */
+  readonly unlistedTables: readonly string[];
   readonly history: HistorySettings;
   readonly filterRows: number;
   readonly development: boolean;
@@ -54,6 +56,7 @@ export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 
     throw invalid('lineage', `must be a non-empty string, got ${show(lineage)}`);
   return {
     derivedTables: new Set(),
+    unlistedTables: [],
     keep: keep === 'all' ? keep : { ...keep },
     history: { batches: Infinity },
     filterRows,

@@ -16,6 +16,7 @@ class ClassFamily {
     readonly tables: readonly string[],
     readonly derived: readonly string[],
     readonly development: boolean,
+    readonly unlisted: readonly string[],
   ) {
     this.View = this.#forMode(ViewFacade.withTables([...tables, ...derived]));
   }
@@ -25,9 +26,11 @@ class ClassFamily {
     return this.#byBase.get(Base) as C;
   }
 
-  /** In development, returns a subclass that protects rows. */
+  /** Hides the unlisted tables. In development, returns a subclass that protects rows. */
   #forMode<C extends new (...args: never[]) => object>(Class: C): C {
-    return this.development ? withProtectedTables(Class, [...this.tables, ...this.derived]) : Class;
+    const Final = this.development ? withProtectedTables(Class, [...this.tables, ...this.derived]) : Class;
+    for (const name of this.unlisted) Object.defineProperty(Final.prototype, name, { enumerable: false });
+    return Final;
   }
 }
 
@@ -44,10 +47,18 @@ export class FacadeClasses {
   #TransactionBase = PublicTransaction;
   #Transaction: typeof PublicTransaction | undefined;
 
-  /** @param derived the tables among them that a transaction can only read */
-  constructor(names: ReadonlySet<string>, derived: readonly string[], development: boolean) {
+  /**
+   * @param derived the tables among them that a transaction can only read
+   * @param unlisted those whose getters are not enumerable
+   */
+  constructor(
+    names: ReadonlySet<string>,
+    derived: readonly string[],
+    development: boolean,
+    unlisted: readonly string[] = [],
+  ) {
     const tables = [...names].filter((name) => !derived.includes(name));
-    this.#family = familyOf(tables, derived, development);
+    this.#family = familyOf(tables, derived, development, unlisted);
   }
 
   get View(): typeof ViewFacade {
@@ -72,17 +83,22 @@ export class FacadeClasses {
 
   /** Adds a table. Views and transactions that exist already do not get it. */
   add(table: string): void {
-    const { tables, derived, development } = this.#family;
-    this.#family = familyOf([...tables, table], derived, development);
+    const { tables, derived, development, unlisted } = this.#family;
+    this.#family = familyOf([...tables, table], derived, development, unlisted);
     this.#Transaction = undefined;
   }
 }
 
-function familyOf(tables: readonly string[], derived: readonly string[], development: boolean): ClassFamily {
-  const names = JSON.stringify([tables, derived, development]);
+function familyOf(
+  tables: readonly string[],
+  derived: readonly string[],
+  development: boolean,
+  unlisted: readonly string[],
+): ClassFamily {
+  const names = JSON.stringify([tables, derived, development, unlisted]);
   let family = families.get(names);
   if (family === undefined) {
-    family = new ClassFamily(tables, derived, development);
+    family = new ClassFamily(tables, derived, development, unlisted);
     if (families.size === FAMILIES_MAX) families.delete(families.keys().next().value!);
     families.set(names, family);
   }

@@ -243,6 +243,7 @@ export class PublicTransaction {
           return this.#tx.reader(name);
         },
         enumerable: true,
+        configurable: true,
       });
     }
     return StoreTransaction;

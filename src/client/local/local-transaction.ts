@@ -2,9 +2,14 @@ import { isThenable, ignoreRejection } from '../../platform/promises.js';
 import type { MirrorTable, Row } from '../../protocol/mirror-table.js';
 import { compileOrder } from '../../query/engine/values.js';
 import type { Coverage, Range } from './coverage.js';
+import { TIMER_STATEMENTS, type TimerStatements } from '../../protocol/timer-statements.js';
+import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
 
 type Method = (...args: readonly unknown[]) => unknown;
 type GiveUp = (reason: string) => never;
+
+/** Clients leave timers to the server. */
+const IGNORED_TIMERS: TimerStatements = { schedule() {}, unschedule() {}, retry() {} };
 
 /** Ends the local run of a command. The message says why. */
 export class NeedsServer extends Error {}
@@ -26,7 +31,8 @@ export function runLocally(
   const giveUp: GiveUp = (reason) => {
     throw (needsServer ??= new NeedsServer(reason));
   };
-  const local: Record<string, unknown> = { at, emit: ignoreEvent };
+  const local: Record<string, unknown> = { at, emit: ignoreEvent, [TIMER_STATEMENTS]: IGNORED_TIMERS };
+  if (!tables.has(TIMERS_TABLE)) Object.defineProperty(local, TIMERS_TABLE, { get: () => giveUp('it reads timers') });
   for (const name of ['nextId', 'random', 'stream']) local[name] = () => giveUp(`it calls tx.${name}`);
   for (const [name, table] of tables) {
     const get = (): object => new GuardedTable(tx, table, coverage, giveUp).proxy();

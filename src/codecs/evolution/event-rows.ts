@@ -54,8 +54,8 @@ export function eventRowConverter(mapping: SchemaMapping, table: string): (store
       const { row: converted, unknown } = converters.get(key)!(row, inData);
       return { row: converted, unknown: unknown.map((one) => ({ ...one, path: ['data', ...one.path] })) };
     } catch (error) {
-      // The effect parks such a delivery.
-      if (table === DELIVERIES_TABLE) return stored;
+      // Such a delivery or timer is parked when it is due.
+      if (table !== EVENTS_TABLE) return stored;
       throw error;
     }
   };

@@ -12,6 +12,7 @@ import {
 } from '../schema-history/schema-history.js';
 import type { RowSchema, StoreSchema, TableSchema } from '../schema/store-schema.js';
 import type { CurrentRowSchema, CurrentSchema, CurrentTableSchema } from './current-schema.js';
+import { isTimersTable, TIMERS_TABLE, withoutTimers } from '../schema/timers-schema.js';
 
 /** By stored schema. */
 const mappings = new WeakMap<StoreSchema, { today: CurrentSchema; version: number; mapping: SchemaMapping }>();
@@ -33,8 +34,9 @@ export class SchemaMapping {
       today.releases?.of(today) ?? addRelease(inferHistory([written]), { ...today, prefersOwnNames: true });
     this.history = this.#ofReader.history;
     this.#ofWriter = { ids: {}, release: -1, ...written.record, history: this.history };
+    const recorded = { tables: withoutTimers(today.tables), events: today.events ?? [] };
     for (const kind of ['tables', 'events'] as const)
-      for (const one of today[kind] ?? []) this.#defined.set(rootIdentityOf(one.name, kind, this.#ofReader), one);
+      for (const one of recorded[kind]) this.#defined.set(rootIdentityOf(one.name, kind, this.#ofReader), one);
   }
 
   /** @throws `SchemaIncompatible` if the data have a history with which this release cannot go on */
@@ -50,6 +52,8 @@ export class SchemaMapping {
 
   /** The table that has the rows of a stored one now. */
   tableOf(stored: string): CurrentTableSchema | undefined {
+    if (stored === TIMERS_TABLE && this.written.tables.some(isTimersTable))
+      return this.today.tables.find(isTimersTable);
     return this.#defined.get(this.identityOf('tables', stored)) as CurrentTableSchema | undefined;
   }
 

@@ -13,6 +13,7 @@ import { SchemaMapping } from './schema-mapping.js';
 import { storedRowCoder } from './unknown-fields.js';
 import { unknownTable, type UnknownTable } from './unknown-table.js';
 import { isOmitted, unknownValuesOf, withUnknownValues } from './unknown-values.js';
+import { isTimersTable, withoutTimers } from '../schema/timers-schema.js';
 
 /** Reads a stored table's rows and converts them to the current schema. */
 export interface TableReader {
@@ -73,13 +74,14 @@ export function unconvertedReaders(codec: ByteCodec, { tables, events }: StoreSc
 /** True if stored data need no conversion. @throws as `SchemaMapping.of` */
 export function isCurrentSchema(written: StoreSchema, today: CurrentSchema): boolean {
   const mapping = SchemaMapping.of(written, today);
+  const tables = written.tables.some(isTimersTable) ? today.tables : withoutTimers(today.tables);
   const isSame = (stored: TableSchema, i: number): boolean => {
-    const now = today.tables[i]!;
+    const now = tables[i]!;
     const keyOf = ({ name, primaryKey, bare }: TableSchema): string => JSON.stringify([name, primaryKey, bare]);
     return keyOf(stored) === keyOf(now) && isUnchanged(mapping.asWritten(stored), mapping.asDefined(now));
   };
   return (
-    written.tables.length === today.tables.length &&
+    written.tables.length === tables.length &&
     written.tables.every(isSame) &&
     (written.events === undefined) === (today.events === undefined) &&
     hasSameEvents(mapping)
@@ -106,7 +108,7 @@ export function tableConverter(
   now: CurrentTableSchema,
 ): ((row: Row) => Row) | undefined {
   const writer = mapping.asWritten(stored);
-  const hasEvents = now.name === EVENTS_TABLE || now.name === DELIVERIES_TABLE;
+  const hasEvents = now.name === EVENTS_TABLE || now.name === DELIVERIES_TABLE || isTimersTable(now);
   if (isUnchanged(writer, mapping.asDefined(now)) && (!hasEvents || hasSameEvents(mapping))) return undefined;
   const convert = rowConverter(mapping, writer, now);
   const convertEvent = hasEvents ? eventRowConverter(mapping, now.name) : undefined;

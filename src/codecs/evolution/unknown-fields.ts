@@ -5,6 +5,7 @@ import { tableNamespace, type StoreSchema, type TableSchema } from '../schema/st
 import type { FieldShape, Shape } from '../shapes/shape.js';
 import { getOwn, plainObjectClass, setOwn } from '../values/plain-data.js';
 import { unknownValuesOf, withUnknownValues, type UnknownValue } from './unknown-values.js';
+import { isTimersTable } from '../schema/timers-schema.js';
 
 /** The field in which a row stores the values that its writer does not define, each as `[path, id, value]`. */
 export const UNKNOWN_FIELD = {
@@ -44,9 +45,11 @@ export function hasUnknownField(row: Shape): boolean {
   return keptFields(row).some(({ name }) => name === UNKNOWN_FIELD.name);
 }
 
-/** True if versions of memoir that do not know the history of a schema would read its data wrongly. */
+/** True if versions of memoir that do not know the history of a schema would misread its data, or ignore timers. */
 export function needsHistory({ tables, record }: StoreSchema): boolean {
-  return record?.history.needsIds === true || tables.some(({ row }) => hasUnknownField(row));
+  return (
+    record?.history.needsIds === true || tables.some((table) => hasUnknownField(table.row) || isTimersTable(table))
+  );
 }
 
 /** The fields that the writer did not define. Formats up to 5 have a field of its own for each value. */

@@ -2,6 +2,7 @@ import { hash128 } from '../bytes/hash128.js';
 import { toHex } from '../bytes/hex.js';
 import { schemaText, type RowSchema, type StoreSchema } from '../schema/store-schema.js';
 import type { Shape } from '../shapes/shape.js';
+import { withoutTimers } from '../schema/timers-schema.js';
 
 /** 64 bits tell the releases of one log apart. */
 export function digestOf(text: string): string {
@@ -10,7 +11,9 @@ export function digestOf(text: string): string {
 
 /** A digest of the tables and event types that a release has defined. */
 export function schemaDigest({ tables, events = [] }: StoreSchema): string {
-  return digestOf([...tables, ...events].map((one) => `${one.name} ${definitionDigest(one)}`).join('\n'));
+  return digestOf(
+    [...withoutTimers(tables), ...events].map((one) => `${one.name} ${definitionDigest(one)}`).join('\n'),
+  );
 }
 
 const digests = new WeakMap<Shape, string>();

@@ -18,6 +18,7 @@ import {
   type RootIdentity,
   type SchemaHistory,
 } from './schema-history.js';
+import { withoutTimers } from '../schema/timers-schema.js';
 
 type Definition = (RowSchema | TableSchema) & { readonly aliases?: readonly string[] };
 
@@ -61,7 +62,7 @@ export class ReleaseRecorder {
 
   record(): Required<Pick<Release, 'ids' | 'handlers'>> {
     const { tables, events = [], handlers = [] } = this.#definitions;
-    const all = [...this.#roots('tables', tables), ...this.#roots('events', events)];
+    const all = [...this.#roots('tables', withoutTimers(tables)), ...this.#roots('events', events)];
     const ids = Object.fromEntries(all.filter(([, own]) => Object.keys(own).length > 0));
     return { ids, handlers: handlers.map(([effect, type]) => [effect, idsOf(ids, 'events', type)[''] ?? type]) };
   }

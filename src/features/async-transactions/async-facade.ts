@@ -3,6 +3,7 @@ import type { AnyEvent } from '../../log/batch.js';
 import { INSPECT } from '../../projections/views/summary.js';
 import { tablesSummary, type UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
+import { TIMER_STATEMENTS, type TimerStatements } from '../../protocol/timer-statements.js';
 
 /** What the body of `transactAsync` can use of its transaction. */
 export interface AsyncTransactionMembers {
@@ -15,6 +16,7 @@ export interface AsyncTransactionMembers {
   random(): number;
   emit(type: unknown, data: unknown, options?: { readonly stream?: unknown }): AnyEvent;
   stream(name: unknown): TransactionStream;
+  timers(): TimerStatements;
 }
 
 /**
@@ -55,6 +57,10 @@ export class AsyncFacade {
     return this.#tx.stream(name);
   }
 
+  get [TIMER_STATEMENTS](): TimerStatements {
+    return this.#tx.timers();
+  }
+
   /**
    * Makes a subclass with these tables.
    *
@@ -69,6 +75,7 @@ export class AsyncFacade {
           return this.#tx.table(name, isDerived);
         },
         enumerable: true,
+        configurable: true,
       });
     for (const name of names) define(name, false);
     for (const name of derived) define(name, true);

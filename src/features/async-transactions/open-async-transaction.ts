@@ -27,6 +27,9 @@ import { indexesOf, ReadCheck } from './read-check.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { ReadConflict } from './read-conflict.js';
 import { StreamReads } from './stream-reads.js';
+import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { timerTableIn } from '../timers/timer-table.js';
+import { TimerWriter, type TimerWrite } from '../timers/timer-writer.js';
 
 export type OpenAsyncParts = EventParts & ReferenceParts & ExpiryParts;
 
@@ -57,6 +60,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
   /** Undefined if all that it reads is in the log, so that none of it can be reverted. */
   readonly #reverts: number | undefined;
   readonly #tables = new Map<string, UntypedTableReader>();
+  readonly #timerWrites: TimerWrite[] = [];
   #own: OwnWrites | undefined;
   #random: (() => number) | undefined;
   /** True while the body can use it. */
@@ -153,10 +157,13 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     const open = PublicTransaction.openOf(target);
     const tables = target as unknown as Readonly<Record<string, UntypedTableWriter>>;
     for (const write of this.#own.list) {
+      if (this.#isTimerTable(write.table)) continue;
       const table = tables[write.table]!;
       if (write.row !== undefined) table.put(write.row);
       else deleteRows(open, open.engine.tables.get(write.table)!, write.keys);
     }
+    // Not their rows: timers get their offset and their serial numbers from the transaction that commits.
+    for (const write of this.#timerWrites) write(open, open.writer(TIMERS_TABLE));
     for (const { type, data, stream } of this.#own.tx.events ?? [])
       eventsOf(open).emitted.emit(type, data, { stream }, 'normalize');
     for (const [stream, before] of truncationsOf(this.#own.tx)) eventsOf(open).stream(stream).truncate(before);
@@ -172,7 +179,8 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     let table = this.#tables.get(name);
     if (table === undefined) {
       const state = this.#state.get(name)!;
-      table = isDerived ? new UntypedTableReader(state, this) : new AsyncTable(state, this);
+      table =
+        isDerived && !this.#isTimerTable(name) ? new UntypedTableReader(state, this) : new AsyncTable(state, this);
       this.#tables.set(name, table);
     }
     return table;
@@ -212,6 +220,16 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     return eventsOf(this.#ownWrites().tx).stream(name);
   }
 
+  timers(): TimerWriter {
+    this.assertOpen();
+    const table = timerTableIn(this.#state) && (this.table(TIMERS_TABLE, false) as AsyncTable);
+    return new TimerWriter(this.#ownWrites().tx, table, this.#timerWrites);
+  }
+
+  #isTimerTable(name: string): boolean {
+    return name === timerTableIn(this.#state)?.name;
+  }
+
   /** If the log cannot be read synchronously, a run that needs old events ends, and the next one gets them. */
   #withOldEvents(stream: LoggedStream): LoggedStream {
     const { name } = stream;
@@ -245,7 +263,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     const tx = new OpenTransaction({
       engine: own,
       limits: settings,
-      sequences: new Map(),
+      sequences: parts.pending.sequences,
       hooks,
       development,
       ...labels,

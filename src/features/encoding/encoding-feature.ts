@@ -31,6 +31,9 @@ import type { TableHistory } from '../../codecs/definitions/table-history.js';
 import { addRelease } from '../../codecs/schema-history/add-release.js';
 import { emptyHistory, type SchemaRecord } from '../../codecs/schema-history/schema-history.js';
 import { tableHistory } from '../../codecs/schema-history/table-history.js';
+import { TIMERS_SEQUENCE, withoutTimers } from '../../codecs/schema/timers-schema.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { getOrInsert } from '../../platform/maps.js';
 
 /** How rows become bytes, and how rows of other definitions are read. */
 export interface EncodingSettings extends StoreDefinitions {
@@ -46,8 +49,9 @@ export interface EncodingSettings extends StoreDefinitions {
 
 /** The encodings under the current schema, which changes when a table is added. */
 export interface Encodings {
-  readonly written: () => BatchFormat;
-  /** The encoding of a snapshot with this content. */
+  /** @param next a batch that is not committed yet */
+  readonly written: (next?: AnyBatch) => BatchFormat;
+  /** The encoding of a snapshot with this content. Default: the rows of the present tables. */
   readonly snapshotLayout: (content?: LayoutContent) => SnapshotLayout;
 }
 
@@ -127,31 +131,39 @@ export function addEncoding({ settings, log, feed, written }: EncodingParts): vo
   feed.add(new BackgroundEncoder({ log, codec, elapsed: platform.elapsed, pause: platform.pause }));
 }
 
-export function createEncodings(settings: EncodingSettings, engine: Engine): Encodings {
+/** @param pending the metadata that transactions see */
+export function createEncodings(settings: EncodingSettings, engine: Engine, pending: StoredMetadata): Encodings {
   const { codec } = settings;
-  const written = cachedBySchema(engine, settings, (schema) => batchFormatFor(codec, schema));
-  const current = cachedBySchema(engine, settings, (schema) => schema);
-  const plain = cachedBySchema(engine, settings, (schema) => snapshotLayoutFor(codec, schema, NO_CONTENT));
-  const withStreams = cachedBySchema(engine, settings, (schema) => snapshotLayoutFor(codec, schema, ONE_STREAM));
-  const snapshotLayout = (content = NO_CONTENT): SnapshotLayout => {
-    if (!content.unknown.isEmpty) return snapshotLayoutFor(codec, current(), content);
-    return content.streams.size > 0 ? withStreams() : plain();
+  const cache = cachedBySchema(engine, settings, (schema) => ({
+    schema,
+    formats: new Map<boolean, BatchFormat>(),
+    layouts: new Map<string, SnapshotLayout>(),
+  }));
+  const written = (next?: AnyBatch): BatchFormat => {
+    const { schema, formats } = cache();
+    const hasTimers = pending.sequences.has(TIMERS_SEQUENCE) || next?.sequences?.[TIMERS_SEQUENCE] !== undefined;
+    return getOrInsert(formats, hasTimers, () => batchFormatFor(codec, schema, hasTimers));
+  };
+  const snapshotLayout = (content: LayoutContent = { ...ONLY_ROWS, sequences: pending.sequences }): SnapshotLayout => {
+    const { schema, layouts } = cache();
+    const create = (): SnapshotLayout => snapshotLayoutFor(codec, schema, content);
+    const variant = [content.streams.size > 0, content.sequences.has(TIMERS_SEQUENCE)].join();
+    return content.unknown.isEmpty ? getOrInsert(layouts, variant, create) : create();
   };
   return { written, snapshotLayout };
 }
 
 /** The part of a snapshot's content that its schema depends on. */
-type LayoutContent = Pick<MetadataContent, 'streams' | 'unknown'>;
+type LayoutContent = Pick<MetadataContent, 'sequences' | 'streams' | 'unknown'>;
 
-const NO_CONTENT: LayoutContent = { streams: new Map(), unknown: new UnknownTables() };
-const ONE_STREAM: LayoutContent = { ...NO_CONTENT, streams: new Map([['', 1]]) };
+const ONLY_ROWS = { streams: new Map<string, number>(), unknown: new UnknownTables() };
 
 /**
  * The encoding of a snapshot with this content. It records the heads of streams even if their event types have been
  * removed, so it needs the event section.
  */
 export function snapshotLayoutFor(codec: ByteCodec, today: CurrentSchema, content: LayoutContent): SnapshotLayout {
-  const { tables, events, record } = storedSchema(today);
+  const { tables, events, record } = storedSchema(today, content.sequences.has(TIMERS_SEQUENCE));
   const kept = content.unknown.schemas();
   const withIds = kept.filter(({ ids }) => Object.keys(ids).length > 0);
   const ids = Object.fromEntries(withIds.map((table) => [`tables.${table.schema.name}`, table.ids]));
@@ -162,13 +174,14 @@ export function snapshotLayoutFor(codec: ByteCodec, today: CurrentSchema, conten
   });
 }
 
-export function batchFormatFor(codec: ByteCodec, today: CurrentSchema): BatchFormat {
-  return batchFormat(codec, storedSchema(today));
+export function batchFormatFor(codec: ByteCodec, today: CurrentSchema, hasTimers = false): BatchFormat {
+  return batchFormat(codec, storedSchema(today, hasTimers));
 }
 
-/** The schema that a store writes its data with. */
-function storedSchema(today: CurrentSchema): StoreSchema {
-  const { tables, events, unknownFields, releases } = today;
+/** The schema that a store writes its data with. @param hasTimers true from its first timer on */
+function storedSchema(today: CurrentSchema, hasTimers: boolean): StoreSchema {
+  const { events, unknownFields, releases } = today;
+  const tables = hasTimers ? today.tables : withoutTimers(today.tables);
   return { tables: unknownFields?.addTo(tables) ?? tables, events, record: releases?.toStore(today) };
 }
 

@@ -88,6 +88,13 @@ export class EmittedEvents {
     }
   }
 
+  /** Checks and copies the data of an event that a later transaction will emit. */
+  check(type: unknown, given: unknown): Pick<AnyEvent, 'type' | 'data'> & { readonly version: number } {
+    const { validate, migrations } = this.#definitionOf(type);
+    const data = this.#normalize(type as string, validate, given);
+    return { type: type as string, data, version: migrations.length + 1 };
+  }
+
   #add(type: unknown, given: unknown, options: { readonly stream?: unknown }, check: Check): AnyEvent {
     const { development } = this.#tx;
     const definition = this.#definitionOf(type);

@@ -19,6 +19,7 @@ import { inferHistory } from '../../codecs/schema-history/add-release.js';
 import { recordFromJson } from '../../codecs/schema-history/history-json.js';
 import type { Kind } from '../../codecs/schema-history/schema-history.js';
 import { fittingDefinition, needsProgramError, type RecordedDefinition } from './recorded-definitions.js';
+import { withoutTimers } from '../../codecs/schema/timers-schema.js';
 
 /** Definitions that were read from files, to pass to `openStore` with `readOnly: true`. */
 export interface StoredDefinitions {
@@ -86,7 +87,7 @@ function schemaOf(file: string | StoredFile): readonly StoreSchema[] {
 }
 
 function joinedDefinitions(all: readonly StoreSchema[]): StoredDefinitions {
-  const tables = byName(all.flatMap((schema) => schema.tables)).map(joinTables);
+  const tables = byName(all.flatMap((schema) => withoutTimers(schema.tables))).map(joinTables);
   return fromSchemas(
     tables,
     byName(all.flatMap((schema) => schema.events ?? [])).map((types) => joinVersions(types, [])),

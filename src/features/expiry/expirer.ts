@@ -108,7 +108,7 @@ export class Expirer {
     let next = Infinity;
     for (const table of this.#tables) next = Math.min(next, table.next(engine.tables));
     if (this.#next === Infinity && next < Infinity && expiry === 'timer') {
-      this.#clock ??= new ExpiryClock(this.#parts);
+      this.#clock ??= new ExpiryClock(this.#parts, 'No rows expire');
       this.#clock.follow();
     }
     this.#next = next;
@@ -121,11 +121,6 @@ export class Expirer {
     const { engine } = this.#parts;
     const time = this.timeFor(at);
     return this.#tables.reduce((sum, table) => sum + table.count(engine.tables, time), 0) > rows;
-  }
-
-  /** Notices a jump of the clock. Call it now and then. */
-  checkClock(at: number): void {
-    this.#clock?.timeFor(at);
   }
 
   /** Lets rows expire by the present time, after the clock has jumped to it. */

@@ -41,8 +41,9 @@ export class ExpiringTable {
    * The slots of rows that are due at a time, in the order of their times and primary keys; not all if there are many.
    *
    * @param skipped the number of due rows to leave out, from the first one on
+   * @param limit the most slots to return, up to the default
    */
-  due(tables: TableStates, time: number, skipped: number): readonly number[] {
+  due(tables: TableStates, time: number, skipped: number, limit = refs.length): readonly number[] {
     const index = this.#indexIn(tables);
     const { tree } = index;
     const from: EntryPosition = { leaf: 0, at: 0 };
@@ -50,7 +51,7 @@ export class ExpiringTable {
     tree.seek(FULL_RANGE.low, from);
     tree.seek(endOf(index, time), end);
     for (let i = 0; i < skipped; i++) tree.next(from);
-    const taken = tree.leaves.take(from, end, refs, refs.length);
+    const taken = tree.leaves.take(from, end, refs, limit);
     return Array.from(refs.subarray(0, taken), (ref) => index.slotOf(ref));
   }
 

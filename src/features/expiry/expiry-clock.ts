@@ -13,16 +13,19 @@ export interface ExpiryClockParts {
 }
 
 /**
- * Decides by which time rows expire. A clock that is set to a wrong date would delete rows that should still be there
- * for long, so a jump counts only once it has been confirmed.
+ * Decides by which time rows expire, or timers fire. A clock that is set to a wrong date would do that long before
+ * they are due, so a jump counts only once it has been confirmed.
  */
 export class ExpiryClock {
   readonly #parts: ExpiryClockParts;
+  readonly #consequence: string;
   /** How far the clock has been ahead of the steady one, in ms, without a jump. */
   #lead = 0;
   #hasJumped = false;
 
-  constructor(parts: ExpiryClockParts) {
+  /** @param consequence what the report of a jump says is held back */
+  constructor(parts: ExpiryClockParts, consequence: string) {
+    this.#consequence = consequence;
     this.#parts = parts;
     this.follow();
   }
@@ -45,7 +48,7 @@ export class ExpiryClock {
       if (at <= expected + clockJumpMax) this.#lead = at - steady;
       else {
         this.#hasJumped = true;
-        onError(jumpError(at, expected));
+        onError(jumpError(at, expected, this.#consequence));
       }
     }
     return this.#hasJumped ? expected : at;
@@ -58,11 +61,11 @@ export class ExpiryClock {
   }
 }
 
-function jumpError(at: number, expected: number): MemoirError {
+function jumpError(at: number, expected: number, consequence: string): MemoirError {
   const minutes = Math.floor((at - expected) / MINUTE_MS);
   const message =
     `the clock has jumped ahead by ${minutes} minutes, to ${new Date(at).toISOString()}: it was set, or the machine ` +
-    'was suspended. No rows expire because of that until you call store.confirmClock(). If the date is wrong, ' +
+    `was suspended. ${consequence} because of that until you call store.confirmClock(). If the date is wrong, ` +
     'correct the clock instead';
   return new MemoirError('OptionInvalid', message, { reason: 'ClockJumped', path: 'clock' });
 }

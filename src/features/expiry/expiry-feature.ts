@@ -3,6 +3,8 @@ import { platform } from '../../platform/platform.js';
 import type { StoreParts } from '../../store/store-parts.js';
 import { limitOrDefault } from '../../store/store-settings.js';
 import { Expirer, type ExpirerParts } from './expirer.js';
+import type { StoreWriter } from '../../store/store-writer.js';
+import { Alarm } from './alarm.js';
 
 export type ExpirySettings = Pick<ExpirerParts, 'expiry' | 'clockJumpMax'>;
 
@@ -22,4 +24,15 @@ export function addExpiry(parts: Needed): Pick<ExpiryParts, 'expirer'> {
   const expirer = new Expirer({ ...settings, engine, transactions, committer, steadyClock: platform.steadyClock });
   whenWritable.push(() => expirer.enforce(settings.definitions));
   return { expirer };
+}
+
+/** Deletes rows as soon as they expire, while no transaction does. */
+export function startExpiryAlarm(parts: ExpiryParts, writer: StoreWriter): Alarm {
+  const { expirer } = parts;
+  return new Alarm(parts, writer, {
+    retryMs: 60_000,
+    next: () => expirer.next(),
+    timeFor: (at) => expirer.timeFor(at),
+    runDue: () => writer.commit(() => expirer.deleteDue(0, 1)),
+  });
 }

@@ -4,7 +4,6 @@ import type { RetainedLog } from '../../log/retained-log.js';
 import type { DurationStats } from '../../platform/duration-histogram.js';
 import type { Subscriber, Subscribers } from '../../log/streams/subscribers.js';
 import type { Quotas, QuotaStats } from '../quotas/quotas.js';
-import type { Engine } from '../../projections/tables/engine.js';
 import type { LiveQueries } from '../../projections/views/live/live-queries.js';
 import type { Holder } from '../../projections/history/pins.js';
 import type { Retention } from '../../projections/history/retention.js';
@@ -14,6 +13,9 @@ import type { TableIndex } from '../../projections/indexes/table-index.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { WriteMetrics } from './write-metrics.js';
+import { timerStats, type TimerStatsParts } from '../timers/timer-stats.js';
+import { timerTableIn } from '../timers/timer-table.js';
+import type { TimerStats } from '../timers/timer-types.js';
 
 /** A reader that pins history, with `ageMs`, the time since it was opened. */
 export interface PinStats extends Holder {
@@ -65,6 +67,8 @@ export interface StoreStats<S extends Tables = Tables> {
   /** Indexes that are being built. */
   readonly builds: readonly BuildStats[];
   readonly effects: readonly EffectStats[];
+  /** Absent until the first timer is set. */
+  readonly timers?: TimerStats;
   readonly writes: WriteStats;
   /** The number of live queries with subscribers, and how often live queries have run since the store was opened. */
   readonly liveQueries: { readonly open: number; readonly runs: number };
@@ -118,9 +122,7 @@ export interface BuildStats {
   readonly of: number;
 }
 
-export interface StatsParts {
-  readonly settings: { readonly clock: () => number };
-  readonly engine: Engine;
+export interface StatsParts extends TimerStatsParts {
   readonly log: Log;
   readonly retained: RetainedLog;
   readonly retention: Retention;
@@ -142,10 +144,13 @@ export function statsOf(parts: StatsParts): StoreStats {
   const { head } = log;
   const { floor, retainedFrom, archive } = parts.retained;
   const version = retention.versions.at(head);
+  const timers = timerStats(parts);
+  const unused = timers === undefined ? timerTableIn(engine.tables) : undefined;
+  const tables = [...engine.tables.values()].filter((table) => table !== unused);
   return {
     head,
     floor,
-    tables: Object.fromEntries([...engine.tables].map(([name, table]) => [name, tableStats(table, version)])),
+    tables: Object.fromEntries(tables.map((table) => [table.name, tableStats(table, version)])),
     limits: parts.quotas.stats(),
     log: { batches: head - log.floor + 1, bytes: retention.versions.bytesBetween(log.floor - 1, head) },
     ...(archive && { stored: { from: retainedFrom, ...archive.sizes } }),
@@ -160,6 +165,7 @@ export function statsOf(parts: StatsParts): StoreStats {
     subscribers: subscribers.list(head),
     builds: [...engine.tables.values()].flatMap(buildStats),
     effects: outbox?.stats() ?? [],
+    ...(timers && { timers }),
     writes: writeStats(parts),
     liveQueries: { open: liveQueries.size, runs: liveQueries.runs },
   };

@@ -18,6 +18,8 @@ import { truncatedStream } from '../events/stream-state/stream-writes.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import { revertRows } from './revert-rows.js';
+import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { isFiring } from '../timers/fire-timer.js';
 
 /** Options of `undo`, unchecked. */
 export interface AnyUndoOptions extends Omit<AnyTransactOptions, 'evenEmpty'> {
@@ -112,7 +114,11 @@ export function revertBatch(
 export function changesToRevert(parts: UndoParts, batch: AnyBatch, expiredBy: number): AnyBatch['changes'] {
   const { settings, expirer } = parts;
   // The tables of projections are folded from the restored rows. What was sent cannot be taken back.
-  const changes = batch.changes.filter(({ table }) => !settings.derivedTables.has(table) && !SESSION_TABLES.has(table));
+  const isOfProgram = (table: string): boolean => !settings.derivedTables.has(table) && !SESSION_TABLES.has(table);
+  // A timer that has fired must not fire again.
+  const changes = batch.changes.filter((change) =>
+    change.table === TIMERS_TABLE ? !isFiring(batch, change) : isOfProgram(change.table),
+  );
   return expirer.isActive ? changesOfBody(relatedTables(parts), changes, expiredBy) : changes;
 }
 

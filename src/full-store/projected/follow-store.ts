@@ -202,6 +202,7 @@ function createProjectionParts(
     outbox: undefined,
     streamPrefixes: undefined,
     derivedTables: new Set(definition.tables.keys()),
+    unlistedTables: [],
     machine: undefined,
     upgrades: [],
   };

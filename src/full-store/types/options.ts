@@ -13,9 +13,10 @@ import type { Projection } from '../../features/derived-tables/definition/projec
 import type { Effects } from '../../features/effects/effect-types.js';
 import type { CoreOptions } from '../../store/store-options.js';
 import type { Upgrade } from '../../features/upgrades/upgrade.js';
+import type { TimerOptions } from '../../features/timers/timer-types.js';
 
 /** Options of `createStore`. */
-export interface StoreOptions<S extends Tables, E extends Events = NoEvents> extends CoreOptions<S> {
+export interface StoreOptions<S extends Tables, E extends Events = NoEvents> extends CoreOptions<S>, TimerOptions {
   /**
    * The io-ts codec or Standard Schema of each domain event's data, by event type. For an event type whose definition
    * has changed, see `event`.
@@ -83,9 +84,9 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
    */
   readonly expiry?: 'timer' | 'transactions';
   /**
-   * Protects rows from expiring because of a wrong clock. If the clock jumps ahead by more than this many ms, the store
-   * reports the jump to `onError`, and expiry ignores the jump until you call `confirmClock()`. Default: one hour. Has
-   * no effect with `expiry: 'transactions'`.
+   * Protects expiring rows and timers from a wrong clock. If the clock jumps ahead by more than this many ms, the store
+   * reports the jump to `onError`, and both ignore the jump until you call `confirmClock()`. Default: one hour. Has
+   * no effect on rows with `expiry: 'transactions'`, or on timers with `timers: 'manual'`.
    */
   readonly clockJumpMax?: number;
 }

@@ -22,6 +22,7 @@ import type { AsyncTransactMethod } from '../../features/async-transactions/asyn
 import type { FirstState } from '../../features/past-states/past-types.js';
 import type { EraseMethod } from '../../features/erasure/erasure-types.js';
 import type { UndoMethod } from '../../features/undo/undo-types.js';
+import type { FiredTimers } from '../../features/timers/timer-types.js';
 
 /** The methods that all writable stores share. */
 export interface AnyStore<S extends Tables, E extends Events = NoEvents>
@@ -29,10 +30,18 @@ export interface AnyStore<S extends Tables, E extends Events = NoEvents>
   /** Lists and controls the deliveries of the store's effects. Throws `OptionInvalid` if the store has no effects. */
   readonly effects: StoreEffects;
   /**
-   * Confirms that the clock is right after it has jumped ahead by more than `clockJumpMax`, so that rows expire by the
-   * new time. Until you call this, rows expire as if the clock had not jumped.
+   * Confirms that the clock is right after it has jumped ahead by more than `clockJumpMax`, so that rows expire and
+   * timers fire by the new time. Until you call this, they do so as if the clock had not jumped.
    */
   confirmClock(): void;
+  /**
+   * Fires all timers that are due by the store's clock, even if that has jumped, and resolves when their batches are in
+   * the log. A store does this by itself, unless it has `timers: 'manual'`.
+   *
+   * @returns how many timers this call has fired and parked
+   * @throws (rejects) as `transact` does if the store accepts no writes
+   */
+  fireTimers(): Promise<FiredTimers>;
   /**
    * Replaces the state by that of a snapshot. If the snapshot is damaged or does not fit the schema, nothing changes.
    * It is loaded in time slices while the store remains in use; transactions committed in the meantime are lost. Live

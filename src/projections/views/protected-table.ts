@@ -58,6 +58,7 @@ export function withProtectedTables<C extends new (...args: never[]) => object>(
         return protectTable(Reflect.get(Base.prototype as object, name, this) as UntypedTableReader);
       },
       enumerable: true,
+      configurable: true,
     });
   }
   return Object.defineProperty(Protected, 'name', { value: Base.name }) as unknown as C;

@@ -121,6 +121,7 @@ export class ViewFacade {
           return this.#view.reader(name);
         },
         enumerable: true,
+        configurable: true,
       });
     }
     return StoreView;

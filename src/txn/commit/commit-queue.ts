@@ -39,8 +39,8 @@ export interface CommitQueueParts {
   readonly retention: Retention;
   /** The metadata of the durable batches. */
   readonly metadata: StoreMetadata;
-  /** The encoding of batches under the current schema. */
-  readonly written: () => BatchFormat;
+  /** The encoding of the next batch. */
+  readonly written: (next: AnyBatch) => BatchFormat;
   /** Creates 32 random hexadecimal digits. */
   readonly randomId: () => string;
   /** Transactions are refused while more encoded bytes than this are pending. */
@@ -132,7 +132,7 @@ export class CommitQueue implements Committer {
   }
 
   prepare(batch: AnyBatch): void {
-    const written = this.#parts.written();
+    const written = this.#parts.written(batch);
     const body = encodeBatch(withoutOldValues(batch), written, this.#parts.durableLog.caps.bodyBytesMax);
     this.#prepared = { body, written, isAppended: this.#appendSync(batch, body, written) };
   }

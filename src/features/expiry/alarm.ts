@@ -3,7 +3,19 @@ import { platform } from '../../platform/platform.js';
 import { isThenable } from '../../platform/promises.js';
 import { seededRandom } from '../../txn/seeded-random.js';
 import type { StoreWriter } from '../../store/store-writer.js';
-import type { ExpiryParts } from './expiry-feature.js';
+import type { StoreParts } from '../../store/store-parts.js';
+
+/** Writes that a store makes when their time has come. */
+export interface DueWork {
+  /** The pause after an attempt that has failed or written nothing, in ms. It doubles with each failure in a row. */
+  readonly retryMs: number;
+  /** When the next write is due, in ms since 1970; Infinity if there is none. */
+  next(): number;
+  /** The time that counts for a transaction with this time: an earlier one after a jump of the clock. */
+  timeFor(at: number): number;
+  /** Commits a portion of what is due at a time. Returns a promise if the log is outside the process. */
+  runDue(time: number): unknown;
+}
 
 /**
  * The longest time between two looks at the clock, in ms: it can be set, and timers stand still while a machine is
@@ -14,12 +26,13 @@ const CHECK_MS = 60_000;
 /** How often a store that accepts no writes at present is checked again, in ms. */
 const WRITABLE_MS = 1000;
 
-/** Processes that write to one log wait up to this time, in ms, so that usually only one of them deletes the rows. */
+/** Processes that write to one log wait up to this time, in ms, so that usually only one of them does the work. */
 const SPREAD_MS = 200;
 
-/** Deletes rows as soon as they expire, while no transaction does. */
-export class ExpiryTimer implements Listener {
-  readonly #parts: ExpiryParts;
+/** Runs work as soon as it is due, with one timer of the platform. */
+export class Alarm implements Listener {
+  readonly #parts: StoreParts;
+  readonly #work: DueWork;
   readonly #writer: StoreWriter;
   readonly #spreadMs: number;
   /** When the timer was set, and when it ends, by the clock of the store. */
@@ -28,12 +41,14 @@ export class ExpiryTimer implements Listener {
   #cancel = (): void => {};
   /** How often in succession the clock had not advanced when the timer ended. */
   #standstills = 0;
+  #failures = 0;
   #isRunning = false;
   #isClosed = false;
-  /** Until then, by the same clock, rows that have expired remain. */
+  /** Until then, by the same clock, work that is due waits. */
   #resumeAt = -Infinity;
 
-  constructor(parts: ExpiryParts, writer: StoreWriter) {
+  constructor(parts: StoreParts, writer: StoreWriter, work: DueWork) {
+    this.#work = work;
     this.#parts = parts;
     this.#writer = writer;
     this.#spreadMs = writer.checkSequences === undefined ? 0 : SPREAD_MS * seededRandom(platform.lineage())();
@@ -54,17 +69,16 @@ export class ExpiryTimer implements Listener {
     this.#cancel();
   }
 
-  /** Lets rows expire by the present time, after the clock has jumped to it. */
-  confirmClock(): void {
-    const { transactions, expirer } = this.#parts;
-    expirer.confirmClock(transactions.now());
+  /** Ends a pause, after a jump of the clock was confirmed. */
+  resume(): void {
     this.#resumeAt = -Infinity;
     this.#schedule();
   }
 
-  #schedule(): void {
-    const { expirer, committer, settings } = this.#parts;
-    const next = expirer.next();
+  /** @param latest when to look again even if nothing is due */
+  #schedule(latest = Infinity): void {
+    const { committer, settings } = this.#parts;
+    const next = Math.min(this.#work.next(), latest);
     if (next === Infinity || this.#isRunning || this.#isClosed) return;
     const now = settings.clock();
     // The time of a transaction can be ahead of the clock, if that was set back.
@@ -74,12 +88,12 @@ export class ExpiryTimer implements Listener {
     this.#setAt = now;
     this.#end = end;
     const ms = Math.max(0, end - now) + this.#spreadMs;
-    this.#cancel = platform.after(Math.min(ms, CHECK_MS), this, (timer) => void timer.#run());
+    this.#cancel = platform.after(Math.min(ms, CHECK_MS), this, (alarm) => void alarm.#run());
   }
 
   async #run(): Promise<void> {
     try {
-      await this.#deleteDue();
+      await this.#runDue();
     } catch (error) {
       // The clock has failed. The next batch sets the timer again.
       this.#isRunning = false;
@@ -87,25 +101,28 @@ export class ExpiryTimer implements Listener {
     }
   }
 
-  /** Deletes what is due, in one batch. If that is not all, the event loop has a turn before the next one. */
-  async #deleteDue(): Promise<void> {
-    const { committer, transactions, expirer, settings } = this.#parts;
+  /** Commits a portion of what is due. The event loop has a turn before the next one. */
+  async #runDue(): Promise<void> {
+    const { committer, transactions, settings } = this.#parts;
     this.#end = Infinity;
-    expirer.checkClock(transactions.now());
+    const work = this.#work;
+    const now = transactions.now();
+    const time = work.timeFor(now);
     this.#isRunning = true;
     const { head } = committer;
     let pauseMs = 0;
     if (!this.#isWritable()) {
       pauseMs = WRITABLE_MS;
-    } else if (expirer.next() <= transactions.now()) {
+    } else if (work.next() <= now) {
       try {
-        const committed = this.#writer.commit(() => expirer.deleteDue(0, 1));
+        const committed = work.runDue(time);
         // A test that advances fake timers synchronously needs the next timer to be set at once.
         if (isThenable(committed)) await committed;
-        // The clock has jumped, or the rows cannot be deleted, which has been reported.
-        if (committer.head === head) pauseMs = CHECK_MS;
+        // The clock has jumped, or the work cannot be done, which has been reported.
+        if (committer.head === head) pauseMs = work.retryMs;
+        this.#failures = 0;
       } catch (error) {
-        pauseMs = CHECK_MS;
+        pauseMs = Math.min(work.retryMs * 2 ** this.#failures++, CHECK_MS);
         // Failures of the log are reported elsewhere.
         if (this.#isWritable()) settings.onError(error);
       }
@@ -117,7 +134,8 @@ export class ExpiryTimer implements Listener {
     }
     this.#resumeAt = pauseMs === 0 ? -Infinity : settings.clock() + pauseMs;
     this.#isRunning = false;
-    this.#schedule();
+    // A pending batch may have removed what was due, and no listener is called if a shared log refuses that batch.
+    this.#schedule(committer.pending.length > 0 ? now + WRITABLE_MS : Infinity);
   }
 
   #isWritable(): boolean {

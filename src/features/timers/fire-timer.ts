@@ -1,0 +1,79 @@
+// What the transactions write that fire and park a timer. Stores and state machines share it.
+
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { freezePlain } from '../../codecs/values/plain-data.js';
+import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
+import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
+import type { AnyBatch, AnyChange, Meta } from '../../log/batch.js';
+import { messageOf } from '../../platform/error-message.js';
+import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import { changeOf } from '../../txn/writes/row-change.js';
+import type { EventDefinitions } from '../events/emitted-events.js';
+import { storedEvent } from '../events/stored-event.js';
+import { eventsOf } from '../events/transaction-events.js';
+import type { TimerRow } from './timer-row.js';
+import { withNextSerial } from './timer-writer.js';
+
+/** The most characters of an error that a parked timer stores. */
+const ERROR_LENGTH_MAX = 1000;
+
+/** The `meta` of the batch that fires a timer. */
+export function firingMeta({ meta, timerKey, at }: TimerRow): Meta {
+  return { ...meta, timer: { at, key: timerKey } };
+}
+
+/** True for the change by which a batch has fired a timer. */
+export function isFiring({ meta }: AnyBatch, { table, key, before }: AnyChange): boolean {
+  const timer = meta['timer'] as Meta | undefined;
+  return table === TIMERS_TABLE && timer?.['key'] === key && timer?.['at'] === before?.['at'];
+}
+
+/** Emits the event of a timer, and removes the timer or moves it to its next time. */
+export function fireTimer(
+  tx: OpenTransaction,
+  row: TimerRow,
+  next: number | undefined,
+  events: EventDefinitions,
+): void {
+  refuseNewerVersion(row, events);
+  const { type, data, stream } = storedEvent(events, { ...row, stream: row.stream, position: undefined });
+  eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
+  const timers = tx.writer(TIMERS_TABLE);
+  if (next === undefined) timers.delete(row.timerKey);
+  else withNextSerial(tx, (serial) => timers.update(row.timerKey, { at: next, serial }));
+}
+
+function refuseNewerVersion({ type, version }: TimerRow, events: EventDefinitions): void {
+  const steps = events.get(type)?.migrations.length ?? Infinity;
+  if (version <= steps + 1) return;
+  const reason = `event ${type}: was scheduled in version ${version}, which this release does not have`;
+  throw releaseTooOld(reason, reason, { event: type });
+}
+
+/** Parks a timer, and returns the change. This is not a statement, so no limit can refuse it. */
+export function parkTimer(tx: OpenTransaction, row: TimerRow, error: string): readonly AnyChange[] {
+  const table = tx.engine.tables.get(TIMERS_TABLE)!;
+  const fields = { ...row, parked: { at: tx.at, error } };
+  const parked = table.definition.normalize(fields, new TraversalLimits('RowInvalid')) as Row;
+  keepUnknownFields(row, parked);
+  if (tx.development) freezePlain(parked);
+  table.prepare(parked);
+  tx.bytes += table.rowSize.of(parked);
+  tx.engine.put(table, [row.timerKey], table.slotOf([row.timerKey]), parked);
+  return tx.engine.changes(changeOf);
+}
+
+/** What a parked timer stores of an error. */
+export function storedMessage(error: unknown): string {
+  return messageOf(error).slice(0, ERROR_LENGTH_MAX).toWellFormed();
+}
+
+/** What `onError` gets when a timer is parked. */
+export function parkedError({ timerKey, type }: TimerRow, cause: unknown): MemoirError {
+  const message =
+    `the timer ${show(timerKey)} for ${show(type)} cannot fire, and is parked: ${messageOf(cause)}. Remove the ` +
+    'cause and call retryTimer, or cancel it with unschedule';
+  return new MemoirError('EventInvalid', message, { reason: 'TimerParked', key: [timerKey], event: type, cause });
+}

@@ -1,0 +1,90 @@
+import type { Events } from '../../codecs/definitions/event-types.js';
+import type { WrittenOf } from '../../codecs/definitions/table-types.js';
+import { MemoirError } from '../../platform/errors.js';
+import { TIMER_STATEMENTS, type TimerStatements } from '../../protocol/timer-statements.js';
+import type { Emitter } from '../../txn/transaction-types.js';
+import type { ScheduleOptions } from './timer-types.js';
+
+/**
+ * Sets a timer as part of a transaction. When it is due, a transaction of its own removes it and emits its event,
+ * exactly once. A timer that has the same key is replaced.
+ *
+ * @param type a name in the store's `events`
+ * @param data data of that type; they are checked and copied at once
+ * @throws `EventUnknown`, `EventInvalid`, `OptionInvalid`, `MetaInvalid`, `RowTooLarge`, `TransactionEnded`
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, schedule, table } from 'memoir';
+ *
+ * const orders = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+ * const store = createStore({ tables: { orders }, events: { PaymentOverdue: t.strict({ order: t.string }) } });
+ * store.transact((tx) => {
+ *   tx.orders.insert({ id: 'o1' });
+ *   schedule(tx, 'PaymentOverdue', { order: 'o1' }, { at: tx.at + 15 * 60_000, key: 'pay-o1' });
+ * });
+ * console.log(store.stats().timers?.waiting); // 1
+ * ```
+ */
+export function schedule<E extends Events, N extends keyof E & string>(
+  tx: Emitter<E>,
+  type: N,
+  data: WrittenOf<E[N]>,
+  options: ScheduleOptions,
+): void {
+  statementsOf(tx, 'schedule').schedule(type, data, options);
+}
+
+/**
+ * Cancels a waiting or parked timer as part of a transaction. Does nothing if no timer has the key.
+ *
+ * @throws `OptionInvalid`, `TransactionEnded`
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table, unschedule } from 'memoir';
+ *
+ * const payments = table(t.strict({ order: t.string }), { primaryKey: 'order' });
+ * const store = createStore({ tables: { payments }, events: { PaymentOverdue: t.strict({ order: t.string }) } });
+ * store.transact((tx) => {
+ *   tx.payments.insert({ order: 'o1' });
+ *   unschedule(tx, 'pay-o1');
+ * });
+ * ```
+ */
+export function unschedule<E extends Events>(tx: Emitter<E>, key: string): void {
+  statementsOf(tx, 'unschedule').unschedule(key);
+}
+
+/**
+ * Lets a parked timer wait again, with its old due time. Does nothing if no parked timer has the key.
+ *
+ * @throws `OptionInvalid`, `TransactionEnded`
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, listTimers, retryTimer, table } from 'memoir';
+ *
+ * const jobs = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+ * const store = createStore({ tables: { jobs }, events: { JobDue: t.strict({ id: t.string }) } });
+ * store.transact((tx) => {
+ *   for (const { key } of listTimers(tx, { parked: true })) retryTimer(tx, key);
+ * });
+ * ```
+ */
+export function retryTimer<E extends Events>(tx: Emitter<E>, key: string): void {
+  statementsOf(tx, 'retryTimer').retry(key);
+}
+
+function statementsOf(tx: unknown, caller: string): TimerStatements {
+  const statements = (tx as { readonly [TIMER_STATEMENTS]?: TimerStatements } | undefined)?.[TIMER_STATEMENTS];
+  if (statements !== undefined) return statements;
+  throw new MemoirError(
+    'OptionInvalid',
+    `the first argument of ${caller} must be the tx of a transaction or a command. Folds and the stores of ` +
+      'memoir/core have no timers',
+  );
+}

@@ -1,0 +1,23 @@
+import { cloneData } from '../../codecs/values/plain-data.js';
+import type { Timer } from './timer-types.js';
+
+/** A timer as its table has it. */
+export type TimerRow = Omit<Timer, 'key'> & {
+  readonly timerKey: string;
+  /** The version of the event type that the data fit. */
+  readonly version: number;
+  /** The batch that has scheduled it. */
+  readonly offset: number;
+  /** Increases each time that any timer is set or repeats. It orders timers with the same due time. */
+  readonly serial: number;
+};
+
+/** Both indexes are on `at` and `serial`, and each timer is in one of them. */
+export const WAITING_INDEX = 'waiting';
+export const PARKED_INDEX = 'parked';
+
+/** A copy for users. */
+export function timerOf(row: TimerRow): Timer {
+  const { timerKey: key, version: _version, offset: _offset, serial: _serial, ...fields } = row;
+  return cloneData({ key, ...fields });
+}

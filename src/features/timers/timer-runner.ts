@@ -1,0 +1,126 @@
+// Fires the timers of a store.
+//
+// 1. One batch both removes a timer and has its event, so the log has both or neither.
+// 2. The timer is chosen within `commit`, from the state that the batch follows. If another process appends first, it is
+//    chosen again. So processes need no lease, and timers fire in the order of their due times.
+// 3. A failure of the store or of its log parks nothing: the timer stays first, and is tried again.
+
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { isThenable } from '../../platform/promises.js';
+import type { StoreWriter } from '../../store/store-writer.js';
+import { PublicTransaction } from '../../txn/transaction.js';
+import { Alarm, type DueWork } from '../expiry/alarm.js';
+import { ExpiryClock } from '../expiry/expiry-clock.js';
+import { fireTimer, firingMeta, parkedError, parkTimer, storedMessage } from './fire-timer.js';
+import { nextTimeOf } from './next-time.js';
+import type { TimerRow } from './timer-row.js';
+import type { FiredTimers } from './timer-types.js';
+import type { TimerParts } from './timers-feature.js';
+
+/** The most timers that fire in one turn of the event loop. A durable log appends their batches as a group. */
+const GROUP_MAX = 128;
+
+/** Errors that say nothing about the timer. */
+const STORE_FAILURES: ReadonlySet<string> = new Set(['HistoryFull', 'LogRefused', 'OutcomeUnknown', 'Defect']);
+
+type Outcome = { readonly kind: 'fired' | 'none' } | { readonly kind: 'parked'; readonly error: MemoirError };
+
+export class TimerRunner implements DueWork {
+  readonly retryMs = 1000;
+  readonly #parts: TimerParts;
+  readonly #writer: StoreWriter;
+  /** Undefined if timers fire only in `fireAll`. */
+  readonly #alarm: Alarm | undefined;
+  /** Undefined until a timer waits. */
+  #clock: ExpiryClock | undefined;
+  #isIdle = true;
+
+  constructor(parts: TimerParts, writer: StoreWriter) {
+    this.#parts = parts;
+    this.#writer = writer;
+    const { timers, events } = parts.settings;
+    this.#alarm = timers === 'automatic' && events.size > 0 ? new Alarm(parts, writer, this) : undefined;
+  }
+
+  next(): number {
+    const { timerQueue, settings } = this.#parts;
+    const next = timerQueue.next();
+    if (this.#isIdle && next < Infinity) {
+      this.#clock ??= new ExpiryClock({ ...settings, steadyClock: platform.steadyClock }, 'No timers fire');
+      this.#clock.follow();
+    }
+    this.#isIdle = next === Infinity;
+    return next;
+  }
+
+  timeFor(at: number): number {
+    return this.#clock?.timeFor(at) ?? at;
+  }
+
+  runDue(time: number): unknown {
+    const outcomes = this.#fireGroup(time);
+    return outcomes.some(isThenable) ? Promise.all(outcomes) : undefined;
+  }
+
+  /** Lets timers fire by the present time, after the clock has jumped to it. */
+  confirmClock(): void {
+    this.#clock?.confirm(this.#parts.transactions.now());
+    this.#alarm?.resume();
+  }
+
+  /** Implements `fireTimers`. */
+  async fireAll(): Promise<FiredTimers> {
+    const { transactions, timerQueue, committer } = this.#parts;
+    transactions.checkNotNested();
+    this.#writer.checkWritable();
+    this.confirmClock();
+    const time = transactions.now();
+    const counts = { fired: 0, parked: 0, none: 0 };
+    // The alarm may have fired timers whose batches are not in the log yet.
+    if (committer.pending.length > 0) await this.#writer.commit(() => undefined);
+    while (timerQueue.next() <= time) {
+      this.#writer.checkWritable();
+      for (const { kind } of await Promise.all(this.#fireGroup(time))) counts[kind]++;
+      if (timerQueue.next() <= time) await platform.pause();
+    }
+    return { fired: counts.fired, parked: counts.parked };
+  }
+
+  #fireGroup(time: number): readonly (Outcome | Promise<Outcome>)[] {
+    const report = (outcome: Outcome): Outcome => {
+      if (outcome.kind === 'parked') this.#parts.settings.onError(outcome.error);
+      return outcome;
+    };
+    return this.#parts.timerQueue.due(time, GROUP_MAX).map(() => {
+      const outcome = this.#writer.commit(() => this.#fireFirst(time));
+      return outcome instanceof Promise ? outcome.then(report) : report(outcome);
+    });
+  }
+
+  #fireFirst(time: number): Outcome {
+    const { timerQueue, transactions, streams } = this.#parts;
+    // A subscriber of the batch before may have closed the store.
+    if (!streams.isOpen) return { kind: 'none' };
+    const [row] = timerQueue.due(time, 1);
+    if (row === undefined) return { kind: 'none' };
+    try {
+      return this.#fire(row, time);
+    } catch (cause) {
+      if (cause instanceof MemoirError && STORE_FAILURES.has(cause.code)) throw cause;
+      transactions.append((tx) => parkTimer(tx, row, storedMessage(cause)), { parkedTimer: row.timerKey });
+      return { kind: 'parked', error: parkedError(row, cause) };
+    }
+  }
+
+  #fire(row: TimerRow, time: number): Outcome {
+    const { timerQueue, transactions, settings } = this.#parts;
+    const body = (tx: PublicTransaction): Outcome => {
+      // Batches that delete expired rows can come before the body, and their subscribers can change timers.
+      if (timerQueue.due(time, 1)[0] !== row) return { kind: 'none' };
+      fireTimer(PublicTransaction.openOf(tx), row, nextTimeOf(row, time, settings.repeats), settings.events);
+      return { kind: 'fired' };
+    };
+    return (transactions.run(body, { meta: firingMeta(row) }) as { readonly result: Outcome }).result;
+  }
+}

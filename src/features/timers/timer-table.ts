@@ -1,0 +1,44 @@
+import * as t from 'io-ts';
+
+import { definitionOf, plainTable, type TableDefinition } from '../../codecs/definitions/table.js';
+import { isTimersTable, TIMER_KEY, TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import type { Engine } from '../../projections/tables/engine.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import { PARKED_INDEX, WAITING_INDEX, type TimerRow } from './timer-row.js';
+
+const TimerCodec = t.strict({
+  [TIMER_KEY]: t.string,
+  at: t.number,
+  type: t.string,
+  data: t.UnknownRecord,
+  stream: t.union([t.string, t.undefined]),
+  repeat: t.union([t.number, t.string, t.undefined]),
+  parked: t.union([t.strict({ at: t.number, error: t.string }), t.undefined]),
+  meta: t.UnknownRecord,
+  version: t.number,
+  offset: t.number,
+  serial: t.number,
+});
+
+const inOrder = ['at', 'serial'];
+
+const timers = plainTable(TimerCodec, {
+  primaryKey: TIMER_KEY,
+  indexes: {
+    [WAITING_INDEX]: { on: inOrder, where: ({ parked }: TimerRow) => parked === undefined },
+    [PARKED_INDEX]: { on: inOrder, where: ({ parked }: TimerRow) => parked !== undefined },
+  },
+});
+
+/** Adds the table of timers to those of a store. */
+export function withTimerTable(
+  definitions: ReadonlyMap<string, TableDefinition>,
+): ReadonlyMap<string, TableDefinition> {
+  return new Map([...definitions, [TIMERS_TABLE, definitionOf(TIMERS_TABLE, timers)]]);
+}
+
+/** Undefined if the store cannot have timers. */
+export function timerTableIn(tables: Engine['tables']): TableState | undefined {
+  const table = tables.get(TIMERS_TABLE);
+  return table && isTimersTable({ name: table.name, primaryKey: table.definition.primaryKey }) ? table : undefined;
+}

@@ -1,0 +1,69 @@
+import type { Meta } from '../../log/batch.js';
+
+/** Options of `schedule`. */
+export interface ScheduleOptions {
+  /** When the timer is due: a Date, or milliseconds since 1970. A time in the past is due at once. */
+  readonly at: Date | number;
+  /** Names the timer, and replaces the one that has this key. Default: a new key. */
+  readonly key?: string | undefined;
+  /** The event stream that the event is appended to. */
+  readonly stream?: string | undefined;
+  /** Plain data for the `meta` of the transaction that fires the timer, for example a `traceparent`. */
+  readonly meta?: Meta | undefined;
+  /** Repeats the timer: an interval in milliseconds, or the name of a function in the store's `repeats`. */
+  readonly repeat?: number | string | undefined;
+}
+
+/** A timer that is waiting or parked. */
+export interface Timer {
+  readonly key: string;
+  /** When it is due, in milliseconds since 1970. */
+  readonly at: number;
+  /** The type of its event. */
+  readonly type: string;
+  readonly data: Readonly<Record<string, unknown>>;
+  readonly stream?: string;
+  readonly meta: Meta;
+  readonly repeat?: number | string;
+  /** When and why it could not fire. Absent while it waits. */
+  readonly parked?: { readonly at: number; readonly error: string };
+}
+
+/** Options of `listTimers`. */
+export interface ListTimersOptions {
+  /** True for the parked timers only, false for the waiting ones only. Default: both. */
+  readonly parked?: boolean;
+  /** The most timers to return. Default: all. */
+  readonly limit?: number;
+}
+
+/**
+ * Returns the next time of a repeating timer, which must be later than `after`, or `null` to end the timer.
+ *
+ * @param after the time at which the timer fires
+ */
+export type NextTime = (after: Date, timer: Timer) => Date | number | null;
+
+/** What a call of `fireTimers` has done. */
+export interface FiredTimers {
+  readonly fired: number;
+  readonly parked: number;
+}
+
+/** The timers of a store; see `store.stats()`. */
+export interface TimerStats {
+  readonly waiting: number;
+  readonly parked: number;
+  /** When the first waiting timer is due, in milliseconds since 1970. Absent if none waits. */
+  readonly nextAt?: number;
+  /** How long that timer has been due; 0 if it is not. */
+  readonly overdueMs: number;
+}
+
+/** The options of a store that concern timers. */
+export interface TimerOptions {
+  /** Functions that give the next time of a repeating timer, by the names that `schedule` takes as `repeat`. */
+  readonly repeats?: Readonly<Record<string, NextTime>>;
+  /** When this process fires timers. `automatic` (the default): as soon as they are due. `manual`: in `fireTimers`. */
+  readonly timers?: 'automatic' | 'manual';
+}

@@ -1,0 +1,111 @@
+import { TIMERS_SEQUENCE, TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { sizeOf } from '../../codecs/values/plain-data.js';
+import { unknownFieldsOf } from '../../codecs/values/unknown-fields.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { TIMER_STATEMENTS, type TimerStatements } from '../../protocol/timer-statements.js';
+import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
+import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
+import { checkStream } from '../events/emitted-events.js';
+import { EmittingTransaction, eventsOf } from '../events/transaction-events.js';
+import { checkSchedule, checkTimerKey } from './check-schedule.js';
+import type { TimerRow } from './timer-row.js';
+import { timerTableIn } from './timer-table.js';
+
+/** The batch that parks a timer has its row twice, and every log must accept that batch. */
+const TIMER_BYTES_MAX = 2 ** 16;
+
+type TimerTable = Pick<UntypedTableWriter, 'get' | 'has' | 'put' | 'update' | 'delete'>;
+
+/** A timer whose options and event are checked. */
+type NewTimer = Omit<TimerRow, 'timerKey' | 'offset' | 'serial'> & { readonly timerKey: string | undefined };
+
+/** A checked statement, which can be applied to several transactions. */
+export type TimerWrite = (tx: OpenTransaction, table: TimerTable) => void;
+
+/** Checks the statements of a transaction on timers, and applies them. */
+export class TimerWriter implements TimerStatements {
+  readonly #tx: OpenTransaction;
+  readonly #table: TimerTable | undefined;
+  readonly #applied: TimerWrite[] | undefined;
+
+  /**
+   * @param table undefined if the store cannot have timers
+   * @param applied collects the statements, for a transaction that repeats them at its commit
+   */
+  constructor(tx: OpenTransaction, table: TimerTable | undefined, applied?: TimerWrite[]) {
+    this.#tx = tx;
+    this.#table = table;
+    this.#applied = applied;
+  }
+
+  schedule(type: unknown, data: unknown, options: unknown): void {
+    const event = eventsOf(this.#tx).emitted.check(type, data);
+    const { key: timerKey, ...fields } = checkSchedule(options);
+    if (fields.stream !== undefined) checkStream(fields.stream);
+    const timer = { timerKey, ...fields, ...event } as NewTimer;
+    checkSize(timer);
+    this.#apply((tx, table) => putTimer(tx, table, timer));
+  }
+
+  unschedule(key: unknown): void {
+    checkTimerKey(key);
+    this.#apply((_, table) => void table.delete(key));
+  }
+
+  retry(key: unknown): void {
+    checkTimerKey(key);
+    this.#apply((tx, table) => {
+      if (table.get(key)?.['parked'] === undefined) return;
+      withNextSerial(tx, (serial) => table.update(key, { parked: undefined, serial }));
+    });
+  }
+
+  #apply(write: TimerWrite): void {
+    if (this.#table === undefined) {
+      const needs = `\`events\`, and no table of its own with the name ${TIMERS_TABLE}`;
+      throw new MemoirError('OptionInvalid', `this store cannot have timers: it needs ${needs}`);
+    }
+    write(this.#tx, this.#table);
+    this.#applied?.push(write);
+  }
+}
+
+/** The `tx` that a body gets in a store with all features. */
+export class SchedulingTransaction extends EmittingTransaction {
+  get [TIMER_STATEMENTS](): TimerStatements {
+    const tx = PublicTransaction.openOf(this);
+    return new TimerWriter(tx, timerTableIn(tx.engine.tables) && tx.writer(TIMERS_TABLE));
+  }
+}
+
+/** Runs a write with the next serial number. If the write is refused, the number stays unused. */
+export function withNextSerial(tx: OpenTransaction, write: (serial: number) => unknown): void {
+  const last = tx.changedSequences?.get(TIMERS_SEQUENCE) ?? tx.storedSequences.get(TIMERS_SEQUENCE) ?? 0;
+  write(last + 1);
+  tx.recordSequence(TIMERS_SEQUENCE, last + 1);
+}
+
+function putTimer(tx: OpenTransaction, table: TimerTable, timer: NewTimer): void {
+  withNextSerial(tx, (serial) => {
+    const timerKey = timer.timerKey ?? freeKey(table, serial);
+    const replaced = table.get(timerKey);
+    // `put` would pass the values that only another release knows from the old event on to the new one.
+    if (replaced !== undefined && unknownFieldsOf(replaced) !== undefined) table.delete(timerKey);
+    table.put({ ...timer, timerKey, offset: tx.offset, serial });
+  });
+}
+
+function freeKey(table: TimerTable, serial: number): string {
+  let key = `memoir.${serial}`;
+  while (table.has(key)) key += '+';
+  return key;
+}
+
+function checkSize(timer: NewTimer): void {
+  const actual = sizeOf(timer);
+  if (actual <= TIMER_BYTES_MAX) return;
+  const message =
+    `the timer for ${show(timer.type)} has about ${actual} bytes, and the limit is ${TIMER_BYTES_MAX}: keep large ` +
+    'data in a row, and give the timer its key';
+  throw new MemoirError('RowTooLarge', message, { limit: TIMER_BYTES_MAX, actual });
+}

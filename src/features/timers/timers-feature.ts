@@ -1,0 +1,36 @@
+import { isPlainObject } from '../../codecs/values/plain-data.js';
+import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import type { StoreParts } from '../../store/store-parts.js';
+import type { EventSettings } from '../events/events-feature.js';
+import type { ExpirySettings } from '../expiry/expiry-feature.js';
+import { TimerQueue } from './timer-queue.js';
+import type { NextTime, TimerOptions } from './timer-types.js';
+import { SchedulingTransaction } from './timer-writer.js';
+
+export interface TimerSettings {
+  readonly timers: 'automatic' | 'manual';
+  readonly repeats: ReadonlyMap<string, NextTime>;
+}
+
+export type TimerParts = StoreParts & {
+  readonly settings: TimerSettings & EventSettings & ExpirySettings;
+  readonly timerQueue: TimerQueue;
+};
+
+/** @throws `DefinitionInvalid` */
+export function timerSettings({ timers = 'automatic', repeats = {} }: TimerOptions): TimerSettings {
+  if (!['automatic', 'manual'].includes(timers))
+    throw invalid('timers', `must be 'automatic' or 'manual', got ${show(timers)}`);
+  if (!isPlainObject(repeats)) throw invalid('repeats', `must be an object of functions, got ${show(repeats)}`);
+  for (const [name, nextTime] of Object.entries(repeats)) {
+    if (typeof nextTime !== 'function')
+      throw invalid(`repeats.${name}`, `must be a function that returns the next time, got ${show(nextTime)}`);
+  }
+  return { timers, repeats: new Map(Object.entries(repeats)) };
+}
+
+/** Lets transactions set and cancel timers. A `TimerRunner` fires them. */
+export function addTimers(parts: StoreParts): Pick<TimerParts, 'timerQueue'> {
+  parts.classes.extendTransaction(SchedulingTransaction);
+  return { timerQueue: new TimerQueue(parts) };
+}
