@@ -3,6 +3,7 @@ export { concatBytes } from '../codecs/bytes/byte-arrays.js';
 export { outputCodec } from '../codecs/standard-schema/output-codec.js';
 export { equalPlain } from '../codecs/values/equality.js';
 export { sizeOf } from '../codecs/values/plain-data.js';
+export type { Firing, MachineTimers } from '../features/state-machines/machine-timers.js';
 export type { CommandNames, CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { AnyBatch, AnyChange } from '../log/batch.js';
 export { onAbort } from '../platform/abort.js';

@@ -1,5 +1,5 @@
 import { isStackFull, MemoirError, purely, messageOf } from '../entries/index.js';
-import { equalPlain } from '../entries/internal.js';
+import { equalPlain, type Firing } from '../entries/internal.js';
 import type { Batch, ByteCodec, Meta, Store, Tables, Transaction } from '../entries/index.js';
 import { callInfo } from '../protocol/caller.js';
 import { SESSIONS } from '../protocol/session-table-names.js';
@@ -17,7 +17,7 @@ import {
   type Call,
   type CallResult,
 } from '../commands/run-once.js';
-import { SETUP_COMMANDS, type StoreSetup } from './setup.js';
+import { FIRE_TIMER, SETUP_COMMANDS, type StoreSetup } from './setup.js';
 import type { AnyCommand, EntryInfo } from '../commands/command-types.js';
 import type { Answer, Entry } from './types.js';
 
@@ -131,6 +131,7 @@ export class EntryApplier {
       return { status: 'skipped', index, offset, message: command };
     }
     const info = { index, term, at: Math.max(before, command.at) };
+    if (command.name === FIRE_TIMER) return this.#fireTimer(command, info);
     const call = command.decodedCall;
     return call === undefined ? this.#run(command, info) : this.#runCall(command, call, info);
   }
@@ -189,6 +190,23 @@ export class EntryApplier {
     const { code, message } = reason;
     const { offset } = this.#append({ index, term, outcome: 'rejected', command: name, code }, at);
     return { status: 'rejected', index, offset, code, message, ...optionalDetails(reason) };
+  }
+
+  /** Fires the first due timer, or parks it if its event is refused. */
+  #fireTimer(command: DecodedCommand, info: EntryInfo): Answer<unknown> {
+    const { index, term, at } = info;
+    const entry = { command: FIRE_TIMER, index, term };
+    const timer = this.#parts.setup.timers.find(command.value as Firing, at);
+    if (timer === undefined) {
+      const { offset } = this.#append({ ...entry, outcome: 'skipped' }, at);
+      return { status: 'skipped', index, offset, message: 'its timer is no longer the first one that is due' };
+    }
+    const handler = this.#handlerOf(FIRE_TIMER, index, () => info);
+    const done = this.#transact(command, info, sortedMeta({ ...timer.meta, ...entry, outcome: 'accepted' }), handler);
+    if ('offset' in done) return { status: 'accepted', index, offset: done.offset, value: undefined };
+    const { code, message } = rejectionReason(done.error);
+    const offset = timer.park(done.error, { id: idOf(index), meta: { ...entry, outcome: 'rejected', code } });
+    return { status: 'rejected', index, offset, code, message };
   }
 
   /** Runs a command from a server once, and records its outcome. @param message of the error that has refused it */
@@ -332,6 +350,11 @@ const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
 /** As `store.lastBatch()`, which would copy all changes of the batch. */
 function lastBatchOf(store: Store<Tables>): Batch<Tables> | undefined {
   return (store as unknown as { [STORED_LAST_BATCH](): Batch<Tables> | undefined })[STORED_LAST_BATCH]();
+}
+
+/** As it is when it has been decoded. */
+function sortedMeta(meta: Meta): Meta {
+  return Object.fromEntries(Object.entries(meta).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 function idOf(index: number): string {

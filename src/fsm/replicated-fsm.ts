@@ -5,12 +5,15 @@ import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
 import { INSPECT, readOnlyStore } from './read-only-store.js';
 import type { Call } from '../commands/run-once.js';
-import { pendingSetup, type StoreSetup } from './setup.js';
+import { FIRE_TIMER, pendingSetup, type StoreSetup } from './setup.js';
 import type { Answer, Entry, FsmSnapshot, Watched, WaitOptions, WatchOptions } from './types.js';
 import { watch, type View } from './watch.js';
 
 /** Entries applied before subscribers are notified. Until then, the history of the whole group is kept. */
 const GROUP_MAX = 1024;
+
+/** The longest wait for a timer without a look at the clock, which can be set, in ms. */
+const CLOCK_CHECK_MS = 60_000;
 
 /** The key of the method by which `serve` encodes a command with its call. */
 export const ENCODE_CALL = Symbol.for('memoir.encodeCall');
@@ -70,6 +73,23 @@ export class ReplicatedFsm {
 
   *setupEntries(options: { readonly at?: number } = {}): Generator<Uint8Array, void, undefined> {
     for (const [name, input] of pendingSetup(this.#setup)) yield this.encode(name, input, options);
+  }
+
+  timerEntries({ at = platform.clock() }: { readonly at?: number } = {}): readonly Uint8Array[] {
+    if (!Number.isSafeInteger(at))
+      throw new MemoirError('OptionInvalid', `at must be whole milliseconds since 1970, got ${String(at)}`);
+    return this.#setup.timers.firings(at).map((firing) => this.encode(FIRE_TIMER, firing, { at }));
+  }
+
+  async waitForTimer({ signal }: WaitOptions = {}): Promise<void> {
+    for (;;) {
+      this.#checkCanWait('a due timer', signal);
+      const ms = this.#setup.timers.next() - platform.clock();
+      if (ms <= 0) return;
+      const cancel = startTimer(Math.min(ms, CLOCK_CHECK_MS), () => this.#wake());
+      await this.#nextWake(signal);
+      cancel();
+    }
   }
 
   apply(entry: Entry): Answer<unknown> {
@@ -156,19 +176,27 @@ export class ReplicatedFsm {
   async waitFor(index: number, { signal }: WaitOptions = {}): Promise<void> {
     checkIndex(index);
     while (this.appliedIndex < index) {
-      if (this.#applier.halted !== undefined) throw this.#applier.halted;
-      if (this.#isClosed) throw new MemoirError('StoreClosed', `the state machine was closed before index ${index}`);
-      if (signal?.aborted === true) throw new MemoirError('WaitAborted', `the wait for index ${index} was aborted`);
-      await new Promise<void>((resolve) => {
-        const wake = (): void => {
-          this.#waits.delete(wake);
-          signal?.removeEventListener('abort', wake);
-          resolve();
-        };
-        this.#waits.add(wake);
-        signal?.addEventListener('abort', wake);
-      });
+      this.#checkCanWait(`index ${index}`, signal);
+      await this.#nextWake(signal);
     }
+  }
+
+  #checkCanWait(what: string, signal: AbortSignal | undefined): void {
+    if (this.#applier.halted !== undefined) throw this.#applier.halted;
+    if (this.#isClosed) throw new MemoirError('StoreClosed', `the state machine was closed before ${what}`);
+    if (signal?.aborted === true) throw new MemoirError('WaitAborted', `the wait for ${what} was aborted`);
+  }
+
+  #nextWake(signal: AbortSignal | undefined): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        this.#waits.delete(wake);
+        signal?.removeEventListener('abort', wake);
+        resolve();
+      };
+      this.#waits.add(wake);
+      signal?.addEventListener('abort', wake);
+    });
   }
 
   async watch<A>(query: (view: View) => A, { since, timeoutMs, signal }: WatchOptions): Promise<Watched<A>> {

@@ -2,6 +2,7 @@ import * as t from 'io-ts';
 
 import type { Codec, Tables, Transaction } from '../entries/index.js';
 import type { Command } from '../commands/command-types.js';
+import type { Firing, MachineTimers } from '../entries/internal.js';
 
 const Settings = t.strict({ streams: t.readonlyArray(t.string), limits: t.record(t.string, t.Int) });
 
@@ -23,11 +24,18 @@ const Portion = t.strict({
   ),
 });
 
+const FiringCodec = t.strict({
+  serial: t.number,
+  next: t.union([t.number, t.undefined]),
+  error: t.union([t.string, t.undefined]),
+});
+
 type Settings = t.TypeOf<typeof Settings>;
 type Portion = t.TypeOf<typeof Portion>;
 
 /** What the store of a state machine gives it besides its public methods. */
 export interface StoreSetup {
+  readonly timers: MachineTimers;
   /** Makes transactions adhere to the limits that the log has now. */
   adoptLimits(): void;
   /** The limits and stream prefixes of this node; undefined if the log has the same. */
@@ -40,8 +48,9 @@ export interface StoreSetup {
 
 export const SETTINGS = 'memoir.settings';
 const OLDER_EVENTS = 'memoir.older-events';
+export const FIRE_TIMER = 'memoir.fire-timer';
 
-export const SETUP_COMMANDS: readonly string[] = [SETTINGS, OLDER_EVENTS];
+export const SETUP_COMMANDS: readonly string[] = [SETTINGS, OLDER_EVENTS, FIRE_TIMER];
 
 /** The commands that every state machine has. */
 export function setupCommands(setup: StoreSetup): Readonly<Record<string, Command<Tables, never, unknown>>> {
@@ -53,6 +62,7 @@ export function setupCommands(setup: StoreSetup): Readonly<Record<string, Comman
   return {
     [SETTINGS]: command<Settings>(Settings, (tx, settings) => setup.recordSettings(tx, settings)),
     [OLDER_EVENTS]: command<Portion>(Portion, (tx, { streams }) => setup.addOlderEvents(tx, streams)),
+    [FIRE_TIMER]: command<Firing>(FiringCodec, (tx, firing) => setup.timers.fire(tx, firing)),
   };
 }
 

@@ -33,7 +33,7 @@ export type Answer<A> =
       readonly userMessage?: string;
       readonly call?: CallAnswer;
     }
-  /** The command is unknown or cannot be decoded, and `onInvalid` is `skip`. */
+  /** The command is unknown or cannot be decoded, and `onInvalid` is `skip`; or the entry of a timer is out of date. */
   | { readonly status: 'skipped'; readonly index: number; readonly offset: number; readonly message: string }
   /** The entry had already been applied. */
   | { readonly status: 'repeated'; readonly index: number };
@@ -49,7 +49,7 @@ export interface FsmSnapshot {
   release(): void;
 }
 
-/** Options of `Fsm.waitFor`. */
+/** Options of `Fsm.waitFor` and `Fsm.waitForTimer`. */
 export interface WaitOptions {
   /** Cancels the wait, which then rejects with `WaitAborted`. */
   readonly signal?: AbortSignal;
@@ -106,6 +106,17 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * until this node has applied it before you take the next.
    */
   setupEntries(options?: { readonly at?: number }): Iterable<Uint8Array>;
+  /**
+   * Resolves when a timer is due by the clock of this process. The leader then proposes `timerEntries()`.
+   * @throws (rejects) `WaitAborted`, `StoreClosed`, and the error that halted the machine
+   */
+  waitForTimer(options?: WaitOptions): Promise<void>;
+  /**
+   * Returns encoded commands that fire the first due timers, up to 256. Propose them in this order. One that is
+   * proposed twice, or whose timer has changed since, is skipped.
+   * @param options `at`: the time by which they are due, in ms since 1970. Default: the current time
+   */
+  timerEntries(options?: { readonly at?: number }): readonly Uint8Array[];
   /**
    * Applies an entry as one batch, even if its command is rejected. An entry at or below `appliedIndex` has no effect.
    * @throws `EntryInvalid` if the entry cannot be applied or needs history that this node lacks, and `ImpureFold`: both

@@ -33,9 +33,12 @@ import { insertStoredRows, storedRows } from '../features/schema-changes/stored-
 import type { StoreEffects } from '../features/effects/control-types.js';
 import type { RestoreOptions } from './types/options.js';
 import type { RebuildOptions, Rebuilt } from '../features/derived-tables/rebuild-types.js';
-import { ExpiryTimer } from '../features/expiry/expiry-timer.js';
 import type { AnyStore } from './types/writable-store.js';
 import type { FullWriter } from './writers/full-writer.js';
+import type { Alarm } from '../features/expiry/alarm.js';
+import { startExpiryAlarm } from '../features/expiry/expiry-feature.js';
+import { TimerRunner } from '../features/timers/timer-runner.js';
+import type { FiredTimers } from '../features/timers/timer-types.js';
 
 export interface WritableStoreParts extends Omit<StoreReaderParts, 'close'> {
   /** How the store commits. */
@@ -58,14 +61,16 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   readonly #effects: OutboxProcessor | undefined;
   #asyncTransactions: AsyncTransactionRunner | undefined;
   /** Undefined if no rows expire. */
-  #expiryTimer: ExpiryTimer | undefined;
+  #expiryAlarm: Alarm | undefined;
+  readonly #timers: TimerRunner;
 
   constructor({ parts, writer, effects, project }: WritableStoreParts) {
     super({ parts, project, close: () => writer.close() });
     this.#parts = parts;
     this.#writer = writer;
     this.#effects = effects;
-    this.#startExpiryTimer();
+    this.#startExpiryAlarm();
+    this.#timers = new TimerRunner(parts, writer);
   }
 
   get [IS_ASYNC](): boolean {
@@ -123,7 +128,14 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   confirmClock(): void {
-    this.#expiryTimer?.confirmClock();
+    const { expirer, transactions } = this.#parts;
+    expirer.confirmClock(transactions.now());
+    this.#expiryAlarm?.resume();
+    this.#timers.confirmClock();
+  }
+
+  async fireTimers(): Promise<FiredTimers> {
+    return this.#timers.fireAll();
   }
 
   async erase(target: unknown, options: unknown = {}): Promise<ErasureReceipt> {
@@ -148,7 +160,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     const stored = storedRows(this.#parts, name, definition);
     new SchemaChanges(this.#parts).addTable(name, definition, stored.rows);
     insertStoredRows(this.#parts, this.#writer, name, stored);
-    this.#startExpiryTimer();
+    this.#startExpiryAlarm();
     return this as never;
   }
 
@@ -156,9 +168,9 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     return new ProjectionRebuilder(this.#parts, this.#writer).rebuild(projection, options);
   }
 
-  #startExpiryTimer(): void {
+  #startExpiryAlarm(): void {
     const { expirer, settings } = this.#parts;
     if (!expirer.isActive || settings.expiry !== 'timer') return;
-    this.#expiryTimer ??= new ExpiryTimer(this.#parts, this.#writer);
+    this.#expiryAlarm ??= startExpiryAlarm(this.#parts, this.#writer);
   }
 }

@@ -242,6 +242,25 @@ const LABELLED: readonly NumberMetric[] = [
     read: ({ subscribers }, labels) => labels.group(subscribers, ({ lag }) => lag, Math.max),
   },
   {
+    prometheus: 'memoir_timers',
+    openTelemetry: 'memoir.timer.count',
+    kind: 'sum',
+    unit: '{timer}',
+    help: 'Timers that wait for their time, or are parked.',
+    read: ({ timers }) =>
+      timers === undefined
+        ? []
+        : (['waiting', 'parked'] as const).map((state) => ({ value: timers[state], labels: { state } })),
+  },
+  {
+    prometheus: 'memoir_timer_overdue_seconds',
+    openTelemetry: 'memoir.timer.overdue',
+    kind: 'gauge',
+    unit: 's',
+    help: 'How long the first waiting timer has been due.',
+    read: ({ timers }) => (timers === undefined ? [] : [{ value: timers.overdueMs / 1000 }]),
+  },
+  {
     prometheus: 'memoir_effect_deliveries',
     openTelemetry: 'memoir.effect.delivery.count',
     kind: 'sum',

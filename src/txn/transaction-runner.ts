@@ -171,11 +171,11 @@ export class TransactionRunner {
   }
 
   /** Runs an internal transaction. `work` writes to the engine itself and returns the changes of the batch. */
-  append(work: (tx: OpenTransaction) => readonly AnyChange[], meta: Meta): AnyBatch {
+  append(work: (tx: OpenTransaction) => readonly AnyChange[], meta: Meta, id?: string): AnyBatch {
     const { retention, committer } = this.#parts;
     this.checkNotNested();
     retention.checkPinLimit();
-    const labels = this.#withId({ id: undefined, meta });
+    const labels = this.#withId({ id, meta });
     const { batch, bytes } = this.#run((tx) => {
       const changes = work(tx);
       this.#stamp(tx);

@@ -8,8 +8,10 @@ import { addOlderEvents, type OlderEvents } from '../events/stream-state/stream-
 import { PublicTransaction } from '../../txn/transaction.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
 import { LoggedLimits, type NamedLimits } from './logged-limits.js';
+import type { TimerParts } from '../timers/timers-feature.js';
+import { MachineTimers } from './machine-timers.js';
 
-type MachineParts = EventParts & QuotaParts;
+type MachineParts = EventParts & QuotaParts & TimerParts;
 
 /** The options of a node that must be the same on all of them. */
 interface Settings {
@@ -22,11 +24,13 @@ const PORTION_BYTES = 2 ** 17;
 
 /** What the setup entries of a state machine read and write in its store. `StoreSetup` in src/fsm describes it. */
 export class MachineSetup {
+  readonly timers: MachineTimers;
   readonly #parts: MachineParts;
   readonly #limits: LoggedLimits;
 
   constructor(parts: MachineParts) {
     this.#parts = parts;
+    this.timers = new MachineTimers(parts);
     this.#limits = new LoggedLimits(parts);
   }
 

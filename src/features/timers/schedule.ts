@@ -1,5 +1,5 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
-import type { WrittenOf } from '../../codecs/definitions/table-types.js';
+import type { WrittenOf } from '../../codecs/standard-schema/standard-types.js';
 import { MemoirError } from '../../platform/errors.js';
 import { TIMER_STATEMENTS, type TimerStatements } from '../../protocol/timer-statements.js';
 import type { Emitter } from '../../txn/transaction-types.js';

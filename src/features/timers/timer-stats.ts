@@ -6,7 +6,7 @@ import type { TimerStats } from './timer-types.js';
 
 export interface TimerStatsParts extends Pick<StoreParts, 'engine'> {
   readonly settings: { readonly clock: () => number };
-  readonly timerQueue: TimerQueue;
+  readonly timerQueue: Pick<TimerQueue, 'isUsed' | 'due'>;
 }
 
 /** Includes the batches that are not durable yet. Undefined if the store has never had a timer. */

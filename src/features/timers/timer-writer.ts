@@ -10,6 +10,7 @@ import { EmittingTransaction, eventsOf } from '../events/transaction-events.js';
 import { checkSchedule, checkTimerKey } from './check-schedule.js';
 import type { TimerRow } from './timer-row.js';
 import { timerTableIn } from './timer-table.js';
+import { platform } from '../../platform/platform.js';
 
 /** The batch that parks a timer has its row twice, and every log must accept that batch. */
 const TIMER_BYTES_MAX = 2 ** 16;
@@ -40,7 +41,9 @@ export class TimerWriter implements TimerStatements {
 
   schedule(type: unknown, data: unknown, options: unknown): void {
     const event = eventsOf(this.#tx).emitted.check(type, data);
-    const { key: timerKey, ...fields } = checkSchedule(options);
+    // Transactions that run side by side would make the same key of a serial number, and conflict.
+    const newKey = this.#applied && `memoir.${platform.lineage()}`;
+    const { key: timerKey = newKey, ...fields } = checkSchedule(options);
     if (fields.stream !== undefined) checkStream(fields.stream);
     const timer = { timerKey, ...fields, ...event } as NewTimer;
     checkSize(timer);

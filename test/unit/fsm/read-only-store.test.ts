@@ -23,6 +23,7 @@ it('the store of a state machine has all methods of a store except those that wr
     'addIndex',
     'dropIndex',
     'addTable',
+    'fireTimers',
     'close',
   ];
   expect(Object.keys(fsm.store).sort()).toEqual(

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, effects, table, type StoreOptions } from '../../../src/entries/index.js';
+import { createStore, effects, schedule, table, type StoreOptions } from '../../../src/entries/index.js';
 import { commandOn } from '../../../src/entries/commands.js';
 import { createFsm } from '../../../src/entries/fsm.js';
 import { metrics, type MeasuredStore } from '../../../src/entries/metrics.js';
@@ -91,6 +91,14 @@ describe('metrics', () => {
     expect(valueIn(store, 'memoir_subscribers', labels)).toBe(2);
     expect(valueIn(store, 'memoir_subscriber_lag_batches', labels)).toBe(2);
     expect(valueIn(store, 'memoir_pin_age_seconds', { kind: 'cursor', label: 'export' })).toBe(3);
+  });
+
+  it('show the timers, and how long the first one has been due', () => {
+    const events = { Due: t.strict({}) };
+    const store = createStore({ tables: { tasks }, events, clock: () => 5000, timers: 'manual' });
+    store.transact((tx) => schedule(tx, 'Due', {}, { at: 3000 }));
+    expect(['waiting', 'parked'].map((state) => valueIn(store, 'memoir_timers', { state }))).toEqual([1, 0]);
+    expect(valueIn(store, 'memoir_timer_overdue_seconds')).toBe(2);
   });
 
   it('show what effects have to do, and since when', () => {

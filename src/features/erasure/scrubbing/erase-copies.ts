@@ -1,10 +1,11 @@
 import { freezePlain } from '../../../codecs/values/plain-data.js';
 import { DELIVERIES_TABLE } from '../../../codecs/evolution/event-rows.js';
-import type { DeliveryRow } from '../../effects/outbox-tables.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import type { Scrubber } from './scrubber.js';
 import { unknownFieldsOf } from '../../../codecs/values/unknown-fields.js';
 import type { ErasedValues } from '../texts/old-texts.js';
+import { TIMER_KEY, TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
+import type { Row } from '../../../codecs/definitions/index-definition.js';
 
 /** Replaces the old texts in the copies of events, or in the rows of a projection that cannot be folded again. */
 export function eraseCopies(tx: OpenTransaction, name: string, scrubber: Scrubber): void {
@@ -16,7 +17,8 @@ export function eraseCopies(tx: OpenTransaction, name: string, scrubber: Scrubbe
     if (copy === row) continue;
     if (copy === undefined || table.findConflict(slot, copy) !== undefined) {
       engine.remove(table, slot);
-      if (name === DELIVERIES_TABLE) moveDelivery(tx, scrubber.copy(name, row!) as DeliveryRow);
+      if (name === DELIVERIES_TABLE) storeAgain(tx, name, scrubber.copy(name, row!), 'key', 'offset');
+      if (name === TIMERS_TABLE) storeAgain(tx, name, scrubber.copy(name, row!), TIMER_KEY, 'serial');
       continue;
     }
     if (development) freezePlain(copy);
@@ -42,11 +44,14 @@ export function eraseUnknownValues(
   engine.put(table, key, table.slotOf(key), copy);
 }
 
-/** Stores a delivery again, which had an old text in its key: what is due must not get lost. */
-function moveDelivery(tx: OpenTransaction, row: DeliveryRow): void {
-  const writer = tx.writer(DELIVERIES_TABLE);
-  let { key } = row;
-  // Two ids can be the same without the texts.
-  while (writer.has(key)) key += `:${row.offset}`;
-  writer.insert({ ...row, key });
+/**
+ * Stores a delivery or a timer again, which had an old text in its key: what is due must not get lost.
+ *
+ * @param suffixField its value tells keys apart that are the same without the texts
+ */
+function storeAgain(tx: OpenTransaction, table: string, row: Row, keyField: string, suffixField: string): void {
+  const writer = tx.writer(table);
+  let key = row[keyField] as string;
+  while (writer.has(key)) key += `:${row[suffixField] as number}`;
+  writer.insert({ ...row, [keyField]: key });
 }

@@ -7,14 +7,22 @@ import type { DataScrubber, Origin } from './data-scrubber.js';
 import { unknownValuesOf, withUnknownValues } from '../../../codecs/evolution/unknown-values.js';
 import { changeInline } from '../older-schemas/inline-values.js';
 import type { StoredNames } from '../older-schemas/stored-names.js';
+import { TIMER_KEY, TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
+import type { TimerRow } from '../../timers/timer-row.js';
 
 /** The tables with copies of events, names of streams, or outcomes of commands. They are erased like the log. */
 export const EVENT_COPIES: ReadonlySet<string> = new Set([
   DELIVERIES_TABLE,
   EVENTS_TABLE,
   STREAMS_TABLE,
+  TIMERS_TABLE,
   ...SESSION_TABLES,
 ]);
+
+/** True for a row of those tables. A program can have a table of its own with the name of that of timers. */
+export function isEventCopy(table: string, row: Row): boolean {
+  return table === TIMERS_TABLE ? TIMER_KEY in row : EVENT_COPIES.has(table);
+}
 
 /** Returns the same row if it has no erased value. Its key changes if it has an old text. */
 export function scrubbedCopy(
@@ -24,7 +32,7 @@ export function scrubbedCopy(
   origin: Origin,
   names: StoredNames,
 ): Row {
-  const hasEvent = table === EVENTS_TABLE || table === DELIVERIES_TABLE;
+  const hasEvent = table === EVENTS_TABLE || table === DELIVERIES_TABLE || table === TIMERS_TABLE;
   const row = hasEvent ? withScrubbedData(given as EventRow, scrubber, origin, names) : given;
   const fields = SESSION_TABLES.has(table)
     ? fieldsOfOutcome(row, scrubber)
@@ -33,6 +41,7 @@ export function scrubbedCopy(
         stream: scrubber.everywhere.replace(row['stream']),
         ...(hasEvent && fieldsOfEvent(row as EventRow, scrubber, origin)),
         ...(table === DELIVERIES_TABLE && fieldsOfDelivery(row as DeliveryRow, scrubber)),
+        ...(table === TIMERS_TABLE && fieldsOfTimer(row as TimerRow, scrubber)),
       };
   const changed = Object.entries(fields).filter(([name, value]) => value !== row[name]);
   if (changed.length === 0) return row;
@@ -69,6 +78,15 @@ function fieldsOfDelivery({ key, parked }: DeliveryRow, { everywhere }: DataScru
   return {
     // After the effect, the time and the place comes the id of the batch.
     key: key.replace(/(?<=^(?:[^:]*:){3}).*/s, (id) => everywhere.replace(id)),
+    parked: everywhere.replace(parked),
+  };
+}
+
+function fieldsOfTimer({ timerKey, stream, parked }: TimerRow, { everywhere }: DataScrubber): Row {
+  return {
+    timerKey: everywhere.replace(timerKey),
+    // Like the earlier events of that stream, its event will be in none.
+    stream: everywhere.isIn(stream) ? undefined : stream,
     parked: everywhere.replace(parked),
   };
 }

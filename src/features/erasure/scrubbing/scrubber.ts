@@ -11,13 +11,14 @@ import { DataScrubber, type Origin } from './data-scrubber.js';
 import { allRules } from '../targets/declared-fields.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { keyId, type CommittedPlan, type ErasurePlan, type RowPatch } from '../targets/erasure-plan.js';
-import { EVENT_COPIES, scrubbedCopy } from './event-copies.js';
+import { EVENT_COPIES, isEventCopy, scrubbedCopy } from './event-copies.js';
 import { Findings } from '../findings.js';
 import { fixedTextsOf } from '../texts/fixed-texts.js';
 import { patchedRow, RowPatches, withFields } from '../targets/row-patches.js';
 import { changeInline, isInlineName } from '../older-schemas/inline-values.js';
 import { SAME_NAMES, type StoredNames, type StoredTable } from '../older-schemas/stored-names.js';
 import type { UndefinedTables } from './undefined-tables.js';
+import { isFiring } from '../../timers/fire-timer.js';
 
 /** Changes batches and rows as if the erased values had never been there. */
 export class Scrubber {
@@ -185,7 +186,7 @@ export class Scrubber {
     const { everywhere } = this.#data;
     const { name } = table;
     const state = this.#tables.get(name);
-    if (EVENT_COPIES.has(name)) {
+    if (isEventCopy(name, row)) {
       const copy = this.copy(name, row, names);
       return copy === row || equalPlain(state?.keyOf(copy), state?.keyOf(row)) ? copy : undefined;
     }
@@ -207,13 +208,17 @@ export class Scrubber {
     return keyId(erased.table, key) === keyId(erased.table, erased.key);
   }
 
-  #originOf({ offset, at, changes, meta }: AnyBatch, names: StoredNames): Origin {
+  #originOf(batch: AnyBatch, names: StoredNames): Origin {
+    const { offset, at, changes, meta } = batch;
     const [{ table }] = this.#plan.patches;
     const inTable = changes.filter((change) => names.table(change.table)?.name === table);
     // A batch that changed others, too, may have their texts.
     const isOwn = inTable.length === 1 && this.#isErasedKey(inTable[0]!.key);
     if (isOwn && (this.#data.hasDoubtfulText(meta) || changes.some((change) => this.#isDoubtfulCopy(change))))
       this.#ownBatches.add(offset);
+    // The event and the `meta` of a timer come from the batch that has scheduled it.
+    const fired = changes.find((change) => isFiring(batch, change))?.before;
+    if (fired !== undefined && this.#ownBatches.has(fired['offset'] as number)) this.#ownBatches.add(offset);
     return { offset, at, meta, isOwn: isOwn || this.#ownBatches.has(offset) };
   }
 

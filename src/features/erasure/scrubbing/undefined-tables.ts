@@ -4,7 +4,7 @@ import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { projectionsIn, RESERVED_PREFIX } from '../../../txn/metadata/reserved-sequences.js';
 import type { ErasureParts } from '../erasure-parts.js';
-import { EVENT_COPIES } from './event-copies.js';
+import { EVENT_COPIES, isEventCopy } from './event-copies.js';
 import type { Findings } from '../findings.js';
 import type { StoredNames } from '../older-schemas/stored-names.js';
 
@@ -39,7 +39,7 @@ export class UndefinedTables {
     for (const table of unknown.names) {
       const rows = unknown.rowsOf(table)!;
       if (EVENT_COPIES.has(table)) {
-        if (rows.some((row) => this.#copy(table, row) !== row)) throw copyError(table);
+        if (rows.some((row) => isEventCopy(table, row) && this.#copy(table, row) !== row)) throw copyError(table);
       } else if (rows.length > 0) this.#keep(table);
     }
   }
@@ -47,7 +47,7 @@ export class UndefinedTables {
   /** As `Scrubber.row`. @throws `SchemaIncompatible` */
   row(table: string, key: unknown, row: Row, names: StoredNames): Row | undefined {
     const scrubber = this.#scrubber;
-    const copy = EVENT_COPIES.has(table) ? this.#copy(table, row, names) : row;
+    const copy = isEventCopy(table, row) ? this.#copy(table, row, names) : row;
     const hasText = scrubber.hasText(withUnknownFields(row));
     if (names.isDropped(table)) {
       if (copy !== row || hasText || this.projection !== undefined) return undefined;
@@ -59,7 +59,7 @@ export class UndefinedTables {
       return scrubber.hasText(key) ? undefined : copy;
     }
     this.#keep(table);
-    if (hasText && !EVENT_COPIES.has(table)) scrubber.findings.addRemaining(table, key);
+    if (hasText && !isEventCopy(table, row)) scrubber.findings.addRemaining(table, key);
     return row;
   }
 
@@ -82,7 +82,7 @@ export class UndefinedTables {
 }
 
 function copyError(table: string): MemoirError {
-  return refusal(table, 'has erased values for effects, streams as state or commands');
+  return refusal(table, 'has erased values for effects, timers, streams as state or commands');
 }
 
 function refusal(table: string, why: string): MemoirError {

@@ -9,12 +9,15 @@ const HOUR = 3_600_000;
 function open({ clock = 0, steady = 0 } = {}) {
   const now = { clock, steady };
   const errors: MemoirError[] = [];
-  const expiry = new ExpiryClock({
-    clock: () => now.clock * HOUR,
-    steadyClock: () => now.steady * HOUR,
-    clockJumpMax: HOUR,
-    onError: (error) => errors.push(error as MemoirError),
-  });
+  const expiry = new ExpiryClock(
+    {
+      clock: () => now.clock * HOUR,
+      steadyClock: () => now.steady * HOUR,
+      clockJumpMax: HOUR,
+      onError: (error) => errors.push(error as MemoirError),
+    },
+    'No rows expire',
+  );
   /** Lets the clocks go on; returns the time by which rows expire then. */
   const after = (byClock: number, bySteady = byClock) => {
     now.clock += byClock;

@@ -209,6 +209,7 @@ describe('the cost of stats', () => {
     const reconstruction = { rangeCount: 0, checkpoints: { all: [], bytes: 0 } };
     const { tables: counted } = statsOf({
       settings: { clock: () => 0 },
+      timerQueue: { isUsed: false, due: () => [] },
       engine,
       log,
       retention,

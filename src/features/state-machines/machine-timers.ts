@@ -1,0 +1,77 @@
+import type { Meta } from '../../log/batch.js';
+import { PublicTransaction } from '../../txn/transaction.js';
+import { fireTimer, firingMeta, parkedError, parkTimer, storedMessage } from '../timers/fire-timer.js';
+import { nextTimeOf } from '../timers/next-time.js';
+import type { TimerRow } from '../timers/timer-row.js';
+import type { TimerParts } from '../timers/timers-feature.js';
+
+/** What the leader has decided about a due timer. Only the leader calls the functions of `repeats`. */
+export interface Firing {
+  readonly serial: number;
+  /** Undefined if the timer ends. */
+  readonly next: number | undefined;
+  /** Why the leader has no next time for a timer that needs one. */
+  readonly error: string | undefined;
+}
+
+/** The timer that an entry fires. */
+export interface DueTimer {
+  /** What it adds to the `meta` of the entry's batch. */
+  readonly meta: Meta;
+  /** Appends the batch of the entry, which parks the timer. Returns its offset. */
+  park(cause: unknown, labels: { readonly id: string; readonly meta: Meta }): number;
+}
+
+/** The most entries that a leader gets at once. */
+const FIRINGS_MAX = 256;
+
+/** What the entries that fire timers read and write in the store of a state machine. */
+export class MachineTimers {
+  readonly #parts: TimerParts;
+
+  constructor(parts: TimerParts) {
+    this.#parts = parts;
+  }
+
+  /** When the first timer is due, in ms since 1970; Infinity if none waits. */
+  next(): number {
+    return this.#parts.timerQueue.next();
+  }
+
+  /** For the first timers that are due at a time, in their order. */
+  firings(time: number): readonly Firing[] {
+    const { timerQueue, settings } = this.#parts;
+    return timerQueue.due(time, FIRINGS_MAX).map((row) => {
+      try {
+        return { serial: row.serial, next: nextTimeOf(row, time, settings.repeats), error: undefined };
+      } catch (error) {
+        return { serial: row.serial, next: undefined, error: storedMessage(error) };
+      }
+    });
+  }
+
+  /** Undefined if the timer has fired, was moved or cancelled, or is no longer the first one. */
+  find({ serial }: Firing, at: number): DueTimer | undefined {
+    const { transactions, settings } = this.#parts;
+    const row = this.#first(at);
+    if (row?.serial !== serial) return undefined;
+    const park: DueTimer['park'] = (cause, { id, meta }) => {
+      const withKey = { ...meta, parkedTimer: row.timerKey };
+      const { offset } = transactions.append((tx) => parkTimer(tx, row, storedMessage(cause)), withKey, id);
+      settings.onError(parkedError(row, cause));
+      return offset;
+    };
+    return { meta: firingMeta(row), park };
+  }
+
+  /** Fires the timer that `find` has found. */
+  fire(tx: object, { next, error }: Firing): void {
+    if (error !== undefined) throw new Error(error);
+    const open = PublicTransaction.openOf(tx as PublicTransaction);
+    fireTimer(open, this.#first(open.at)!, next, this.#parts.settings.events);
+  }
+
+  #first(time: number): TimerRow | undefined {
+    return this.#parts.timerQueue.due(time, 1)[0];
+  }
+}

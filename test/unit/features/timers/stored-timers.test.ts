@@ -1,0 +1,93 @@
+import * as t from 'io-ts';
+import { describe, expect, it } from 'vitest';
+
+import {
+  createStore,
+  event,
+  listTimers,
+  openReplica,
+  openStore,
+  readSnapshot,
+  retryTimer,
+  schedule,
+} from '../../../../src/entries/index.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { events, reminders, tables, textsOf } from '../../../support/stores/reminders.js';
+
+const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
+
+describe('stored timers', () => {
+  it('leave no trace until the first one is committed', async () => {
+    const medium = new MemoryMedium();
+    await using store = await openStore({ tables, events, log: medium.plan(), timers: 'manual' });
+    store.with((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1 }));
+    await store.transact((tx) => tx.emit('Reminded', { text: 'a' }));
+    const traces = async () =>
+      [textOf(await store.snapshot().toBytes()), medium.entries, store.stats()].map((one) =>
+        JSON.stringify(one).includes('timers'),
+      );
+    expect(await traces()).toEqual([false, false, false]);
+    await store.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1 }));
+    expect(await traces()).toEqual([true, true, true]);
+  });
+
+  it('are in snapshots and replicas, and survive `drop`', async () => {
+    const { manual, definitions } = reminders();
+    const store = createStore({ ...manual, stateHash: true });
+    store.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1 }));
+    const replica = openReplica({ ...definitions, stateHash: true });
+    replica.apply(store.batch(1));
+    const snapshot = await readSnapshot(await replica.store.snapshot().toBytes());
+    const copy = createStore({ ...manual, stateHash: true, snapshot, drop: 'all' });
+    expect(copy.stateHash()).toBe(store.stateHash());
+    await copy.fireTimers();
+    expect(textsOf(copy)).toEqual(['a']);
+  });
+
+  it.each([false, true])('outlast releases without their type, and are migrated (snapshots: %s)', async (saves) => {
+    const medium = new MemoryMedium();
+    const options = { tables, log: medium.plan(), timers: 'manual', onError() {} } as const;
+    const end = async (store: { saveSnapshot(): Promise<number>; close(): Promise<void> }) => {
+      if (saves) await store.saveSnapshot();
+      await store.close();
+    };
+    const first = await openStore({ ...options, events });
+    await first.transact((tx) => schedule(tx, 'Reminded', { text: 'abc' }, { at: 1, key: 'a' }));
+    await end(first);
+    const withoutEvents = await openStore(options);
+    await withoutEvents.transact((tx) => tx.people.insert({ id: 'p', email: '' }));
+    await end(withoutEvents);
+    const withoutType = await openStore({ ...options, events: { Other: t.strict({}) } });
+    expect(await withoutType.fireTimers()).toEqual({ fired: 0, parked: 1 });
+    await end(withoutType);
+    const Nudged = event(t.strict({ length: t.number }), {
+      aliases: ['Reminded'],
+      migrate: { 2: ({ text }: { text: string }) => ({ length: text.length }) },
+    });
+    await using last = await openStore({ ...options, events: { Nudged } });
+    await last.transact((tx) => retryTimer(tx, 'a'));
+    await last.fireTimers();
+    expect(last.lastBatch()!.events).toMatchObject([{ type: 'Nudged', data: { length: 3 } }]);
+  });
+
+  it('lose erased values in all their fields, and still fire', async () => {
+    const { manual, clock, refused } = reminders();
+    const store = createStore(manual);
+    const email = 'ada@example.org';
+    refused.add(`1 ${email}`);
+    store.transact((tx) => tx.people.insert({ id: 'p', email }));
+    for (const at of [1, 2, 5000]) {
+      const text = `${at} ${email}`;
+      store.transact((tx) => schedule(tx, 'Reminded', { text }, { at, key: text, stream: email, meta: { email } }));
+    }
+    await store.fireTimers();
+    await store.erase({ table: 'people', key: 'p' }, { fields: { email: 'gone' } });
+    expect(listTimers(store.now()).map(({ key }) => key)).toEqual(['1 gone', '5000 gone']);
+    clock.now = 5000;
+    await store.fireTimers();
+    const history = Array.from({ length: store.head }, (_, i) => [store.batch(i + 1), listTimers(store.asOf(i))]);
+    expect(JSON.stringify(history) + textOf(await store.snapshot().toBytes())).not.toContain('ada@');
+    expect(textsOf(store)).toEqual(['2 gone', '5000 gone']);
+    store.check();
+  });
+});

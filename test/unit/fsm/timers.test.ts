@@ -1,0 +1,74 @@
+import * as t from 'io-ts';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+
+import { commandOn } from '../../../src/entries/commands.js';
+import { createFsm } from '../../../src/entries/fsm.js';
+import { listTimers, schedule, type NextTime } from '../../../src/entries/index.js';
+import { events, reminders, tables, textsOf } from '../../support/stores/reminders.js';
+
+const Input = t.strict({ text: t.string, at: t.number, repeat: t.union([t.string, t.undefined]) });
+const remind = commandOn(tables, events)(Input, (tx, { text, ...when }) =>
+  schedule(tx, 'Reminded', { text }, { ...when, key: text, meta: { by: 'ada', index: -1 } }),
+);
+
+/** Only the leader has the functions of `repeats`. */
+function cluster(repeats: Record<string, NextTime> = {}) {
+  const { definitions, errors } = reminders();
+  const options = { ...definitions, commands: { remind }, checkPurity: { every: 1 } };
+  const leader = createFsm({ ...options, repeats });
+  const follower = createFsm(options);
+  const propose = (data: Uint8Array): string => {
+    const entry = { index: leader.appliedIndex + 1, term: 1, data };
+    const answer = leader.apply(entry);
+    expect([follower.apply(entry), follower.stateHash()]).toEqual([answer, leader.stateHash()]);
+    return answer.status;
+  };
+  const set = (text: string, at: number, repeat?: string) =>
+    propose(leader.encode('remind', { text, at, repeat }, { at: 1 }));
+  return { leader, follower, errors, propose, set };
+}
+
+describe('the timers of a state machine', () => {
+  it('fire by entries, once, however often those are proposed', () => {
+    const { leader, follower, propose, set } = cluster({ soon: (after) => after.getTime() + 7 });
+    set('b', 20, 'soon');
+    set('a', 10);
+    expect(leader.timerEntries({ at: 9 })).toEqual([]);
+    const entries = leader.timerEntries({ at: 30 });
+    expect([...entries, ...entries].map(propose)).toEqual(['accepted', 'accepted', 'skipped', 'skipped']);
+    expect([textsOf(follower.store), listTimers(follower.store.now())]).toMatchObject([['a', 'b'], [{ at: 37 }]]);
+    expect(follower.store.batch(3).meta).toMatchObject({ by: 'ada', index: 3, timer: { key: 'a', at: 10 } });
+  });
+
+  it.each(['a', 'earlier'])('skip an entry if the timer %s is set before it', (key) => {
+    const { leader, propose, set } = cluster();
+    set('a', 10);
+    const entries = leader.timerEntries({ at: 30 });
+    set(key, 5);
+    expect(entries.map(propose)).toEqual(['skipped']);
+  });
+
+  it('are parked on every node, and are in snapshots', async () => {
+    const { leader, follower, errors, propose, set } = cluster();
+    set('bad', 1);
+    set('a', 2, 'unknown');
+    set('b', 50);
+    expect(leader.timerEntries({ at: 30 }).map(propose)).toEqual(['rejected', 'rejected']);
+    expect(errors.filter(({ reason }) => reason === 'TimerParked')).toHaveLength(4);
+    await follower.restore(leader.snapshot().persist());
+    expect(follower.timerEntries({ at: 50 }).map(propose)).toEqual(['accepted']);
+    expect(follower.store.stats().timers).toMatchObject({ waiting: 0, parked: 2 });
+  });
+
+  it('wake the leader when one is due, and do not fire by themselves', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { leader, set } = cluster();
+    const woken = leader.waitForTimer().then(() => Date.now());
+    const at = Date.now() + 90_000;
+    set('a', at);
+    await vi.advanceTimersByTimeAsync(200_000);
+    expect([await woken, textsOf(leader.store)]).toEqual([at, []]);
+    await expect(leader.waitForTimer({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'WaitAborted' });
+  });
+});
