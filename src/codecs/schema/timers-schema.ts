@@ -1,4 +1,4 @@
-// Every store with events has the table of timers, but its stored schemas have it only from the first timer on. The table
+// Every store with events has the table of timers, but its stored schemas have it only from the first timer on. It
 // belongs to no release: the history of the schema does not have it, so nothing can rename or drop it.
 
 export const TIMERS_TABLE = 'memoir.timers';

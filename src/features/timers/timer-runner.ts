@@ -1,8 +1,8 @@
 // Fires the timers of a store.
 //
 // 1. One batch both removes a timer and has its event, so the log has both or neither.
-// 2. The timer is chosen within `commit`, from the state that the batch follows. If another process appends first, it is
-//    chosen again. So processes need no lease, and timers fire in the order of their due times.
+// 2. The timer is chosen within `commit`, from the state that the batch follows. If another process appends first, it
+//    is chosen again. So processes need no lease, and timers fire in the order of their due times.
 // 3. A failure of the store or of its log parks nothing: the timer stays first, and is tried again.
 
 import { MemoirError } from '../../platform/errors.js';
