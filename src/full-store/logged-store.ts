@@ -8,7 +8,11 @@ import { MemoirError } from '../platform/errors.js';
 import type { ConsumerPosition } from '../log/byte-log.js';
 import type { AnyHandler, Consumption } from '../features/consumers/consumer.js';
 import type { Position } from '../log/position.js';
-import type { NamedConsumers, NamedFollowOptions } from '../features/consumers/named-consumers.js';
+import {
+  followRequest,
+  type ConsumerRegistry,
+  type NamedFollowOptions,
+} from '../features/consumers/consumer-registry.js';
 import { firstInLog } from '../features/past-states/first-in-log.js';
 import type { Condition } from '../features/past-states/first-where.js';
 import type { View } from '../projections/views/view-types.js';
@@ -20,7 +24,7 @@ import type { FullWriter } from './writers/full-writer.js';
 export interface LoggedStoreParts extends WritableStoreParts {
   readonly writer: FullWriter & Pick<DurableWriter, 'saveSnapshot'>;
   /** Undefined if the log cannot store their positions. */
-  readonly consumers: NamedConsumers | undefined;
+  readonly consumers: ConsumerRegistry | undefined;
   /** Whether a transaction is in the log when `transact` returns. */
   readonly isSync?: boolean;
 }
@@ -40,7 +44,7 @@ export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boo
   override follow<Item>(options: NamedFollowOptions = {}): AsyncIterableIterator<Item> {
     return options.name === undefined
       ? super.follow(options)
-      : (this.#named.follow(options) as AsyncIterableIterator<Item>);
+      : (this.#named.follow(followRequest(this.#parts.parts, options)) as AsyncIterableIterator<Item>);
   }
 
   override firstWhere(condition: Condition, options: { readonly from: 'log' }): Promise<FirstState<S, E> | undefined>;
@@ -79,10 +83,11 @@ export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boo
     }
   }
 
-  get #named(): NamedConsumers {
+  get #named(): ConsumerRegistry {
     const { consumers } = this.#parts;
-    if (consumers === undefined) throw new MemoirError('OptionInvalid', 'this log cannot store named consumers');
-    return consumers;
+    if (consumers !== undefined) return consumers;
+    const message = 'this log cannot store named consumers: a ByteLog needs `positions`, and a BlockStore `putIf`';
+    throw new MemoirError('OptionInvalid', message);
   }
 
   async saveSnapshot(): Promise<number> {

@@ -1,10 +1,9 @@
 import type { ConsumerPosition, ConsumerStatus } from '../../log/byte-log.js';
 import type { Log } from '../../log/log.js';
 import { lineageChangedError } from '../../log/position.js';
-import { MemoirError, show } from '../../platform/errors.js';
 import type { Retention } from '../../projections/history/retention.js';
-
-export type HoldLimit = Pick<ConsumerPosition, 'maxBytes' | 'maxAgeMs'>;
+import { followingError } from './consumer-errors.js';
+import type { HoldLimit } from './consumer-registry.js';
 
 export interface NamedConsumerParts {
   readonly log: Log;
@@ -101,24 +100,6 @@ export class NamedConsumer {
     this.#enter('invalid');
   }
 
-  /** Replaces the advice of an error about its position, since `from` does not move a consumer that has one. */
-  explain(error: unknown): unknown {
-    if (!(error instanceof MemoirError)) return error;
-    const name = show(this.#name);
-    const advice =
-      `To start again, call \`await store.removeConsumer(${name})\`, read the current state with ` +
-      '`snapshotThenFollow`, and follow from there';
-    const { code, requested = this.#offset + 1, floor = this.#parts.log.floor, head = this.#parts.log.head } = error;
-    if (code === 'OffsetCompacted') {
-      const reason = `the consumer ${name} needs batch ${requested}, but the oldest readable batch is ${floor}`;
-      const message = `${reason}. ${advice}; a larger \`holdLimit\` keeps more batches for it`;
-      return new MemoirError(code, message, { requested, floor, head, holder: this.#name });
-    }
-    if (code !== 'LineageChanged') return error;
-    const message = `the consumer ${name} has read a history that was replaced, as by a restore. ${advice}`;
-    return new MemoirError(code, message, { requested, lineage: this.#parts.log.lineage, holder: this.#name });
-  }
-
   #enter(status: ConsumerStatus): void {
     this.#status = status;
     if (status === 'held') {
@@ -145,8 +126,6 @@ export class NamedConsumer {
   }
 
   #refuseIfFollowing(): void {
-    if (!this.#isFollowing) return;
-    const message = `the consumer ${show(this.#name)} is following already: end its iteration first`;
-    throw new MemoirError('OptionInvalid', message);
+    if (this.#isFollowing) throw followingError(this.#name);
   }
 }

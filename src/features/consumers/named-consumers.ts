@@ -1,21 +1,15 @@
-import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { ConsumerPosition, PositionStore, ReadableLog } from '../../log/byte-log.js';
 import type { Marker } from '../../log/streams/cursor.js';
 import type { PositionTracker } from '../../log/streams/stream-iterator.js';
-import type { AnyStreamOptions } from '../../log/streams/streams.js';
 import type { StoreParts } from '../../store/store-parts.js';
-import { limitOrDefault } from '../../store/store-settings.js';
-import { NamedConsumer, type HoldLimit } from './named-consumer.js';
+import { explainPosition, noConsumerError } from './consumer-errors.js';
+import type { ConsumerRegistry, FollowRequest, HoldLimit } from './consumer-registry.js';
+import { NamedConsumer } from './named-consumer.js';
 import { PositionSaver } from './position-saver.js';
 
-export interface NamedFollowOptions extends AnyStreamOptions {
-  readonly name?: unknown;
-  readonly holdLimit?: { readonly bytes?: unknown; readonly ageMs?: unknown };
-}
-
 /** Followers whose positions are stored with the log. Passes the events of the store to each, and saves the changes. */
-export class NamedConsumers {
+export class NamedConsumers implements ConsumerRegistry {
   readonly #storage: PositionStore;
   readonly #loaded: readonly ConsumerPosition[];
   readonly #consumers = new Map<string, NamedConsumer>();
@@ -75,35 +69,24 @@ export class NamedConsumers {
   async remove(name: string): Promise<void> {
     this.#parts!.streams.checkOpen();
     const consumer = this.#consumers.get(name);
-    if (consumer === undefined) throw new MemoirError('OptionInvalid', `there is no consumer ${show(name)}`);
+    if (consumer === undefined) throw noConsumerError(name);
     consumer.remove();
     this.#consumers.delete(name);
     await this.#saver?.save();
   }
 
-  follow({ name, holdLimit = {}, ...options }: NamedFollowOptions): AsyncIterableIterator<AnyBatch | Marker> {
-    const { streams, settings } = this.#parts!;
-    streams.checkOpen();
-    if (typeof name !== 'string' || name === '')
-      throw new MemoirError('OptionInvalid', `name must be a string that is not empty, got ${show(name)}`);
-    if (options.hold !== true) throw new MemoirError('OptionInvalid', 'name needs { hold: true }');
-    checkOptions('holdLimit', holdLimit, ['bytes', 'ageMs']);
-    const tracker = this.#tracker(name, {
-      maxBytes: limitOrDefault('holdLimit.bytes', holdLimit.bytes, settings.pinnedBytesMax / 2),
-      maxAgeMs: limitOrDefault('holdLimit.ageMs', holdLimit.ageMs, Infinity),
-    });
-    // The consumer holds the batches, also while no iterator does.
-    const plan = { ...options, label: name, hold: false };
+  follow({ name, limit, stream }: FollowRequest): AsyncIterableIterator<AnyBatch | Marker> {
+    const { streams, log } = this.#parts!;
+    const tracker = this.#tracker(name, limit);
     const known = this.#consumers.get(name);
-    if (known === undefined) return streams.follow(plan, tracker);
+    if (known === undefined) return streams.follow(stream, tracker);
     try {
-      return streams.follow({ ...plan, from: known.nextOffset() }, tracker);
+      return streams.follow({ ...stream, from: known.nextOffset() }, tracker);
     } catch (error) {
-      throw known.explain(error);
+      throw explainPosition(error, known.position, log);
     }
   }
 
-  /** Ends the iterations, and writes the positions for the last time. */
   async close(): Promise<void> {
     this.#closed ??= this.#saver?.close();
     this.#saver = undefined;
@@ -131,7 +114,7 @@ export class NamedConsumers {
       advance: (offset) => {
         if (this.#saver !== undefined && consumer.advance(offset)) this.#saver.saveLater();
       },
-      explain: (error) => consumer.explain(error),
+      explain: (error) => explainPosition(error, consumer.position, parts.log),
       end: () => consumer.end(),
     };
   }

@@ -1,5 +1,6 @@
 import { SNAPSHOTS_KEPT } from '../../features/snapshots/newest-snapshot.js';
-import { DEFAULT_KEEP } from '../../log/retention-options.js';
+import type { ConsumerPosition } from '../../log/byte-log.js';
+import { DEFAULT_KEEP, type Keep } from '../../log/retention-options.js';
 import { invalidDefinition, MemoirError } from '../../platform/errors.js';
 import { slicedPacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
@@ -75,23 +76,42 @@ export class LogRetention {
 
   /** Removes what is no longer needed once a snapshot has been saved. */
   async afterSnapshot(offset: number): Promise<void> {
-    const { parts, archive, log } = this.#parts;
+    const { parts, log } = this.#parts;
     const { shelf } = log;
-    const limit = this.#limit;
     const hasCheckpoints = this.#isChosen && shelf.remove !== undefined;
     this.#sizes.delete(offset);
     if (!hasCheckpoints) await shelf.prune(offset, SNAPSHOTS_KEPT);
-    // Batches go only when enough snapshots have them: with fewer, the log itself is the fallback.
-    const fallback = (await shelf.list())[SNAPSHOTS_KEPT - 1] ?? 0;
-    const first =
-      limit === 'window' ? Infinity : await runSteps(firstWithin(limit, parts, archive.indexed, slicedPacer(platform)));
-    const { compactedBefore, oldestUnread } = parts.retention;
-    const before = Math.min(Math.max(first, compactedBefore), parts.log.floor, oldestUnread, fallback + 1);
-    if (limit !== 'all' || compactedBefore > 0) await log.compact(before);
+    if (this.#limit !== 'all' || parts.retention.compactedBefore > 0) await this.#compact();
     if (!hasCheckpoints) return;
     const older = (await this.#snapshots()).slice(0, -SNAPSHOTS_KEPT);
     await shelf.remove!(surplusSnapshots(older, this.#logSizes()));
     void this.#buildCheckpoints();
+  }
+
+  async #compact(): Promise<void> {
+    const { parts, log } = this.#parts;
+    const { retention } = parts;
+    const limit = this.#limit;
+    // Batches go only when enough snapshots have them: with fewer, the log itself is the fallback.
+    const fallback = (await log.shelf.list())[SNAPSHOTS_KEPT - 1] ?? 0;
+    const first = limit === 'window' ? Infinity : await this.#firstWithin(limit);
+    const retained = Math.min(Math.max(first, retention.compactedBefore), parts.log.floor);
+    await retention.storedFollowers?.applyLimits((position) => this.#isOverHoldLimit(position, retained));
+    await log.compact(Math.min(retained, retention.oldestUnread, fallback + 1));
+  }
+
+  /** @param retained the oldest batch that the log would retain without consumers */
+  async #isOverHoldLimit({ offset, maxBytes, maxAgeMs }: ConsumerPosition, retained: number): Promise<boolean> {
+    const next = offset + 1;
+    if (this.#limit === 'all' || next >= retained) return false;
+    const sizes = this.#logSizes();
+    if (sizes.bytesFrom(next) - sizes.bytesFrom(retained) > maxBytes) return true;
+    return maxAgeMs < Infinity && next < (await this.#firstWithin({ ageMs: maxAgeMs }));
+  }
+
+  async #firstWithin(limit: Keep): Promise<number> {
+    const { parts, archive } = this.#parts;
+    return runSteps(firstWithin(limit, parts, archive.indexed, slicedPacer(platform)));
   }
 
   /** Oldest first. */

@@ -1,5 +1,6 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
+import { LeasedConsumers } from '../../features/consumers/leases/leased-consumers.js';
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
@@ -77,6 +78,9 @@ export async function openSharedStore(
     const isOutdated = pendingUpgrades(parts).length > 0;
     if (!isOutdated) settings.releases?.open();
     if (!isOutdated) await checkReferencesInSlices(parts.engine, settings);
+    const sync = async (): Promise<void> => shared.sync();
+    const consumers = log.positions && new LeasedConsumers({ parts, log, takeoverMs: plan.takeoverMs, sync });
+    await consumers?.load();
     prepareForWrites(parts);
     const writer = new DurableWriter({ parts, archive, queue, durableLog: log, appendedLog, schedule, plan });
     const { onError } = settings;
@@ -92,9 +96,10 @@ export async function openSharedStore(
     await recordOrClose(shared);
     parts.projectionGuard.reset();
     writer.start();
+    void consumers?.run();
     const effects = startSharedEffects(parts, shared, { log, plan, election });
     const project: SharedStoreParts['project'] = (...given) => followStore(parts, shared, ...given);
-    return new SharedLogStore({ parts, writer: shared, election, consumers: undefined, effects, project });
+    return new SharedLogStore({ parts, writer: shared, election, consumers, effects, project });
   } catch (error) {
     keeper?.end();
     // The caller gets the first error.

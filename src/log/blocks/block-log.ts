@@ -5,6 +5,7 @@ import type { ByteLog, LogCaps, LogChange, LogRewrite, LogStart, WrittenSchema }
 import { lineageAfterCrash } from '../lineage.js';
 import { BlockAppender, type BlockChanges, type SendBlock } from './block-appender.js';
 import { follows, isLost, renewedError } from './block-chain.js';
+import { BlockPositions } from './block-positions.js';
 import { BlockReader } from './block-reader.js';
 import { BlockRewrite } from './block-rewrite.js';
 import type { BlockStore } from './block-store.js';
@@ -39,6 +40,7 @@ export class BlockLog extends BlockReader implements ByteLog {
   readonly caps: LogCaps;
   readonly history?: 'all';
   readonly rewrite?: (change: LogChange) => Promise<LogRewrite>;
+  readonly positions?: BlockPositions;
   readonly syncs = new DurationHistogram();
   readonly #store: BlockStore;
   readonly #member: Member;
@@ -64,6 +66,8 @@ export class BlockLog extends BlockReader implements ByteLog {
     this.caps = { bodyBytesMax: store.bytesMax - HEADER_BYTES_MAX, durability: store.durability };
     if (store.history !== undefined) this.history = store.history;
     if (store.transaction !== undefined) this.rewrite = (change) => this.#rewrite(change);
+    if (store.putIf !== undefined || store.transaction !== undefined)
+      this.positions = new BlockPositions(store, () => this.newest?.generation);
   }
 
   /** Reports a failure of background work that is repeated, once for each cause. */

@@ -1,3 +1,4 @@
+import { equalBytes } from '../../codecs/bytes/byte-arrays.js';
 import type { MemoirError } from '../../platform/errors.js';
 import type { LogCaps } from '../byte-log.js';
 
@@ -65,6 +66,14 @@ export interface BlockStore {
 
   /** Stores a value, and replaces one of the same name. Names have letters, digits and `/ - _ .`. */
   put(name: string, value: Uint8Array): Promise<void>;
+  /**
+   * Compare-and-set: stores a value only if the present one has the expected bytes, atomically. Named consumers need
+   * this method, or else `transaction`.
+   *
+   * @param expected undefined if there must be no value
+   * @returns whether it was stored; may also be false if an attempt whose answer was lost has stored it
+   */
+  putIf?(name: string, value: Uint8Array, expected: Uint8Array | undefined): Promise<boolean>;
   get(name: string): Promise<Uint8Array | undefined>;
   /** The names that start with a prefix, in ascending order. */
   list(prefix: string): Promise<readonly string[]>;
@@ -83,6 +92,11 @@ export interface BlockStore {
   onWarning?(tell: (warning: MemoirError) => void): void;
 
   close(): Promise<void>;
+}
+
+/** The comparison of `putIf`. */
+export function isSameValue(found: Uint8Array | undefined, expected: Uint8Array | undefined): boolean {
+  return found === undefined || expected === undefined ? found === expected : equalBytes(found, expected);
 }
 
 /** The calls within a `transaction`. Its `put` also takes values above `bytesMax`: a rewritten block can be larger. */

@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 
 import { onAbort } from '../../platform/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
-import type { BlockRange, BlockStore, ExpectedBlock } from '../blocks/block-store.js';
+import { isSameValue, type BlockRange, type BlockStore, type ExpectedBlock } from '../blocks/block-store.js';
 import { Warnings } from '../blocks/warnings.js';
 import {
   DELETE_RANGE,
@@ -177,6 +177,17 @@ export class EtcdBlockStore implements BlockStore {
     checkSize('value', value);
     const key = this.#keys.value(name);
     await this.#replace(key, { request_put: { key, value } });
+  }
+
+  async putIf(name: string, value: Uint8Array, expected: Uint8Array | undefined): Promise<boolean> {
+    checkSize('value', value);
+    const key = this.#keys.value(name);
+    const found = (await this.#range({ key })).kvs?.[0];
+    if (!isSameValue(found && bytesOf(found), expected)) return false;
+    const compare = [{ target: MOD, result: EQUAL, key, mod_revision: found?.mod_revision ?? 0 }];
+    const { succeeded } = await this.#call(TRANSACTION, { compare, success: [{ request_put: { key, value } }] });
+    if (found !== undefined) this.#compactor.schedule();
+    return succeeded === 1;
   }
 
   async get(name: string): Promise<Uint8Array | undefined> {

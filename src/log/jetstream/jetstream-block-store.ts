@@ -4,7 +4,7 @@ import { onAbort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
-import type { BlockRange, BlockStore, ExpectedBlock } from '../blocks/block-store.js';
+import { isSameValue, type BlockRange, type BlockStore, type ExpectedBlock } from '../blocks/block-store.js';
 import { Warnings } from '../blocks/warnings.js';
 import { ArrivingBlocks } from './arriving-blocks.js';
 import { BlockSubscription } from './block-subscription.js';
@@ -188,6 +188,17 @@ export class JetStreamBlockStore implements BlockStore {
         await platform.wait(Math.random() * RETRY_MS);
       }
     });
+  }
+
+  async putIf(name: string, value: Uint8Array, expected: Uint8Array | undefined): Promise<boolean> {
+    this.#checkSize('value', value);
+    const call = this.#client.newCall();
+    const subject = this.#valueSubject(name);
+    // As `update` of NATS's key-value store. If a former leader answers with an old message, its sequence is refused.
+    const found = await this.#client.ask((all) => all.getMessage(this.#values.name, { last_by_subj: subject }), call);
+    if (!isSameValue(found?.data, expected)) return false;
+    await this.#values.checkWritable(call);
+    return this.#client.publish({ subject, data: value, lastSubjectSequence: found?.seq ?? 0 }, call);
   }
 
   async get(name: string): Promise<Uint8Array | undefined> {

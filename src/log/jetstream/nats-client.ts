@@ -53,7 +53,9 @@ export interface Publication {
   readonly subject: string;
   readonly data: Uint8Array;
   /** The sequence that the last message of the stream must have. */
-  readonly lastSequence: number;
+  readonly lastSequence?: number;
+  /** The sequence that the last message of the subject must have; 0 if there must be none. */
+  readonly lastSubjectSequence?: number;
   /** A further condition, which is checked before each attempt. */
   readonly mayBeSent?: () => Promise<boolean>;
 }
@@ -153,8 +155,8 @@ export class NatsClient {
   }
 
   /** Returns whether a message was stored, which it is if its conditions hold. Rejects as `ask` does. */
-  publish({ subject, data, lastSequence, mayBeSent }: Publication, call: NatsCall): Promise<boolean> {
-    const publish = (): Promise<unknown> => this.#api.publisher.publish(subject, data, { expect: { lastSequence } });
+  publish({ subject, data, mayBeSent, ...expect }: Publication, call: NatsCall): Promise<boolean> {
+    const publish = (): Promise<unknown> => this.#api.publisher.publish(subject, data, { expect });
     return this.#repeat(call, async () => {
       if ((await mayBeSent?.()) === false) return false;
       const wasUncertain = call.isUncertain === true;

@@ -165,6 +165,17 @@ export class LogStatements implements BlockTransaction {
     );
   }
 
+  /** An `update` that has waited for another one checks its condition again: see "Read Committed" in the manual. */
+  async putIf(name: string, value: Uint8Array, expected: Uint8Array | undefined): Promise<boolean> {
+    const { values, name: log } = this.#place;
+    const insert = `insert into ${values} (log, name, value) select $1::text, $2::text, $3::bytea where ${LOCK_TIMEOUT}
+      on conflict do nothing returning 1`;
+    const update = `update ${values} set value = $3
+      where ${LOCK_TIMEOUT} and log = $1 and name = $2 and value = $4 returning 1`;
+    if (expected === undefined) return (await this.#query(insert, [log, name, value])).length > 0;
+    return (await this.#query(update, [log, name, value, expected])).length > 0;
+  }
+
   async get(name: string): Promise<Uint8Array | undefined> {
     const text = `select encode(value, 'base64') from ${this.#place.values} where log = $1 and name = $2`;
     const [row] = await this.#query(text, [this.#place.name, name]);

@@ -142,6 +142,11 @@ export class PostgresBlockStore implements BlockStore {
     await this.#statements.put(name, value);
   }
 
+  async putIf(name: string, value: Uint8Array, expected: Uint8Array | undefined): Promise<boolean> {
+    checkSize('value', value);
+    return this.#statements.putIf(name, value, expected);
+  }
+
   get(name: string): Promise<Uint8Array | undefined> {
     return this.#statements.get(name);
   }

@@ -1,3 +1,4 @@
+import type { ConsumerPosition } from '../../log/byte-log.js';
 import { OffsetHeap } from '../../platform/offset-heap.js';
 
 /**
@@ -15,6 +16,13 @@ export interface Holder {
 }
 
 export type Pin = Omit<Holder, 'bytes'>;
+
+/** Followers of any process, whose batches only the stored log keeps. */
+export interface StoredFollowers {
+  holders(): readonly Holder[];
+  /** Call before stored batches are removed. Brings `holders` up to date, without those beyond their limits. */
+  applyLimits(isOverLimit: (position: ConsumerPosition) => Promise<boolean>): Promise<void>;
+}
 
 /** The open views, which pin row versions, and the followers that pin the batches they have not read yet. */
 export class Pins {

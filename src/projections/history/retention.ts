@@ -4,7 +4,7 @@ import type { Log } from '../../log/log.js';
 import type { PinnedState } from '../views/view.js';
 import type { Engine } from '../tables/engine.js';
 import { BatchTimes, type BatchClocks } from './batch-times.js';
-import { Pins, type Holder, type Pin } from './pins.js';
+import { Pins, type Holder, type Pin, type StoredFollowers } from './pins.js';
 import { VersionByOffset } from './version-by-offset.js';
 
 /**
@@ -80,6 +80,7 @@ export class Retention {
   onCompacted: (() => void) | undefined;
   /** Called before history is removed, so that pins with a limit of their own can be released. */
   onTrim: (() => void) | undefined;
+  storedFollowers: StoredFollowers | undefined;
 
   constructor(engine: Engine, log: Log, options: RetentionOptions) {
     this.#engine = engine;
@@ -108,7 +109,8 @@ export class Retention {
 
   /** The oldest batch that a holding follower has yet to read, in memory or from the stored log; Infinity if none. */
   get oldestUnread(): number {
-    return (this.#pins.oldestFollower?.offset ?? Infinity) + 1;
+    const stored = this.storedFollowers?.holders().map(({ offset }) => offset) ?? [];
+    return Math.min(this.#pins.oldestFollower?.offset ?? Infinity, ...stored) + 1;
   }
 
   /** True if the engine applied every batch since the first one, and the log still has them all. */
@@ -264,7 +266,8 @@ export class Retention {
   /** The readers that prevent history from being removed, oldest first. */
   holders(): readonly Holder[] {
     const bytesFrom = (offset: number): number => this.pinnedBytesFrom(offset);
-    return [...this.#pins.holders(bytesFrom), ...this.#transactions.holders(bytesFrom)].sort(
+    const stored = this.storedFollowers?.holders() ?? [];
+    return [...stored, ...this.#pins.holders(bytesFrom), ...this.#transactions.holders(bytesFrom)].sort(
       (a, b) => a.offset - b.offset,
     );
   }

@@ -1,6 +1,6 @@
 // Followers with and without a name. Each gets the batches from its position on, or an error that says why not.
 import { feature, type Feature } from '../harness/feature.js';
-import { ALL_KINDS, IN_FILES } from '../harness/kinds.js';
+import { ALL_KINDS, ON_A_LOG } from '../harness/kinds.js';
 import { anyOf, expectMatch, expectTrue } from '../harness/match.js';
 import { attempt, attemptAsync, inTime, type Outcome } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
@@ -92,7 +92,7 @@ function consumersOf(isNamed: boolean): Feature {
   const title = isNamed ? 'named consumer' : 'consumer';
   return feature({
     name: `${title}s`,
-    kinds: isNamed ? IN_FILES : ALL_KINDS,
+    kinds: isNamed ? ON_A_LOG : ALL_KINDS,
     start(world, tookEffect) {
       const { model } = world;
       const running = new Map<string, Follower>();

@@ -1,4 +1,9 @@
-import type { BlockRange, BlockStore, BlockTransaction } from '../../../src/log/blocks/block-store.js';
+import {
+  isSameValue,
+  type BlockRange,
+  type BlockStore,
+  type BlockTransaction,
+} from '../../../src/log/blocks/block-store.js';
 import { onAbort } from '../../../src/platform/abort.js';
 import { MemoirError } from '../../../src/platform/errors.js';
 import { platform } from '../../../src/platform/platform.js';
@@ -137,6 +142,15 @@ class MemoryBlockStore implements BlockStore {
     await this.#delay();
     this.#checkSpace();
     this.#medium.values.set(name, value);
+  }
+
+  async putIf(name: string, value: Uint8Array, expected: Uint8Array | undefined): Promise<boolean> {
+    this.#checkSize('value', value);
+    await this.#delay();
+    this.#checkSpace();
+    if (!isSameValue(this.#medium.values.get(name), expected)) return false;
+    this.#medium.values.set(name, value);
+    return !this.#happens('lostAnswers');
   }
 
   async get(name: string): Promise<Uint8Array | undefined> {

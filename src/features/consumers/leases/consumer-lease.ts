@@ -1,0 +1,128 @@
+import type { ConsumerRecord, ConsumerRecords, StoredLease } from '../../../log/blocks/block-positions.js';
+import { Cancellation } from '../../../platform/abort.js';
+import { MemoirError, show } from '../../../platform/errors.js';
+import { platform } from '../../../platform/platform.js';
+import type { FollowRequest, HoldLimit } from '../consumer-registry.js';
+import type { Progress } from './current-history.js';
+
+/** With the limit on names, all records fit into the 1 MiB that a value has in JetStream. */
+const CONSUMERS_MAX = 1000;
+
+/** The part of a lease in which its owner hands out batches. The rest allows for clocks that run at different rates. */
+const USABLE_PART = 0.75;
+
+/** A period in which a loop owns its consumer without interruption. */
+export interface Term {
+  /** The record as it was found. */
+  readonly start: ConsumerRecord;
+  readonly ending: Cancellation;
+  /** What the loop has finished since. */
+  progress?: Progress;
+}
+
+/** Where a consumer begins if it is new, or why it cannot be created. */
+export type Creation = Progress | MemoirError;
+
+/** The claim of one loop to a name. It waits for the lease, holds it, and waits again if it has lost it. */
+export class ConsumerLease {
+  readonly name: string;
+  readonly #id = platform.lineage();
+  readonly #limit: HoldLimit;
+  readonly #ms: number;
+  /** Undefined once the consumer is known to exist: a loop does not bring back one that was removed. */
+  #creation: Creation | undefined;
+  #renewals = 0;
+  #renewedAt = -Infinity;
+  #wake: (() => void) | undefined;
+  /** Undefined while it waits. */
+  term: Term | undefined;
+  /** Why it has ended, if the loop has not ended it. */
+  failure: MemoirError | undefined;
+  isEnded = false;
+
+  constructor({ name, limit }: FollowRequest, creation: Creation, ms: number) {
+    this.name = name;
+    this.#limit = limit;
+    this.#creation = creation;
+    this.#ms = ms;
+  }
+
+  /** False if another process may soon take over, or has done so. */
+  get isFresh(): boolean {
+    return platform.elapsed() - this.#renewedAt < this.#ms * USABLE_PART;
+  }
+
+  /** A stored record with what this loop has yet to write to it. */
+  preview(stored: ConsumerRecord | undefined): ConsumerRecord | undefined {
+    if (stored === undefined) return this.#created();
+    const progress = stored.lease?.id === this.#id ? this.term?.progress : undefined;
+    if (progress === undefined) return stored;
+    const isStalled = stored.status === 'released' && stored.offset === progress.offset;
+    return { ...stored, ...progress, ...(isStalled && { status: 'released' }) };
+  }
+
+  /** Takes, renews or gives up the lease in records that are about to be written. */
+  propose(records: ConsumerRecords, isFree: (record: ConsumerRecord) => boolean): void {
+    const { name } = this;
+    if (!records.has(name) && records.size >= CONSUMERS_MAX) this.#creation = tooManyError();
+    const record = this.preview(records.get(name));
+    if (record === undefined) return;
+    // A term that was interrupted must end before the next one begins: the position may have moved.
+    const isWaiting = this.term === undefined && !this.isEnded;
+    if (record.lease?.id === this.#id || !records.has(name)) records.set(name, { ...record, lease: this.#next() });
+    else if (isWaiting && isFree(record)) {
+      const status = record.status === 'invalid' ? 'invalid' : 'held';
+      records.set(name, { ...record, ...this.#limit, status, lease: this.#next() });
+    }
+  }
+
+  /** Learns what has become of its proposal. @param askedAt a time before the records were written */
+  accept(records: ConsumerRecords, askedAt: number): void {
+    const record = records.get(this.name);
+    const creation = this.#creation;
+    this.#creation = undefined;
+    if (record === undefined) return this.end(creation instanceof MemoirError ? creation : removedError(this.name));
+    if (record.lease?.id === this.#id) {
+      this.term ??= { start: record, ending: new Cancellation() };
+      this.#renewedAt = askedAt;
+    } else {
+      this.term?.ending.abort();
+      this.term = undefined;
+    }
+    this.#wake?.();
+  }
+
+  /** The next proposal saves the position and gives up the lease. */
+  end(failure?: MemoirError): void {
+    if (this.isEnded) return;
+    this.isEnded = true;
+    this.failure = failure;
+    this.term?.ending.abort();
+    this.#wake?.();
+  }
+
+  /** Resolves after the next `accept` or `end`. For one caller at a time. */
+  async nextChange(): Promise<void> {
+    await new Promise<void>((resolve) => (this.#wake = resolve));
+  }
+
+  #created(): ConsumerRecord | undefined {
+    const creation = this.#creation;
+    if (creation === undefined || creation instanceof MemoirError) return undefined;
+    return { name: this.name, ...creation, ...this.#limit };
+  }
+
+  #next(): StoredLease | undefined {
+    return this.isEnded ? undefined : { id: this.#id, renewals: this.#renewals++, ms: this.#ms };
+  }
+}
+
+function removedError(name: string): MemoirError {
+  const message = `the consumer ${show(name)} was removed while this loop did not own it: follow again to create it`;
+  return new MemoirError('OptionInvalid', message, { holder: name });
+}
+
+function tooManyError(): MemoirError {
+  const message = `a shared log has at most ${CONSUMERS_MAX} named consumers: remove one with \`removeConsumer\``;
+  return new MemoirError('OptionInvalid', message, { limit: CONSUMERS_MAX });
+}

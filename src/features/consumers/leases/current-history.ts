@@ -1,0 +1,42 @@
+import type { BlockLog } from '../../../log/blocks/block-log.js';
+import type { ConsumerRecord, ConsumerRecords } from '../../../log/blocks/block-positions.js';
+import type { ReadOnlyLog } from '../../../log/log.js';
+
+export type Progress = Pick<ConsumerRecord, 'lineage' | 'generation' | 'offset' | 'status'>;
+
+/** Tells the positions in the history that this process has loaded from those in a history that was replaced. */
+export class CurrentHistory {
+  readonly #log: ReadOnlyLog;
+  readonly #blocks: BlockLog;
+  /** Oldest first. There are several after restores by this process that have only skipped ahead. */
+  #generations: string[] = [];
+  #discontinuities = 0;
+
+  constructor(log: ReadOnlyLog, blocks: BlockLog) {
+    this.#log = log;
+    this.#blocks = blocks;
+    this.reset();
+  }
+
+  /** Call when the state of the store was replaced. */
+  reset(): void {
+    if (this.#discontinuities !== this.#log.discontinuities) this.#generations = [];
+    this.#discontinuities = this.#log.discontinuities;
+    this.#generations.push(this.#blocks.newest!.generation);
+  }
+
+  /** The progress of a consumer that has finished a batch. */
+  at(offset: number): Progress {
+    return { lineage: this.#log.lineage, generation: this.#generations.at(-1)!, offset, status: 'held' };
+  }
+
+  has({ lineage, generation, status }: Progress): boolean {
+    return status !== 'invalid' && lineage === this.#log.lineage && this.#generations.includes(generation);
+  }
+
+  /** Moves positions across restores that have only skipped ahead, which other processes cannot recognize. */
+  carryOver(records: ConsumerRecords): void {
+    const generation = this.#generations.at(-1)!;
+    for (const [name, record] of records) if (this.has(record)) records.set(name, { ...record, generation });
+  }
+}

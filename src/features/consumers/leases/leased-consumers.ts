@@ -1,0 +1,227 @@
+// Named consumers on a shared log.
+//
+// - A record has a position and at most one lease. All records change together, by compare-and-set.
+// - A loop writes a position only to a record that has its lease, so a former owner changes nothing.
+// - A lease is taken, or its record removed, only if it was given up or has not been renewed for its whole duration.
+//   Its owner stops handing out batches before that.
+// - A process reads the records before it removes blocks. Batches are held in the log, not in memory.
+import { copyGraph } from '../../../codecs/values/copy-graph.js';
+import type { BlockLog } from '../../../log/blocks/block-log.js';
+import { positionOf, type ConsumerRecord, type ConsumerRecords } from '../../../log/blocks/block-positions.js';
+import type { ConsumerPosition, ConsumerStatus } from '../../../log/byte-log.js';
+import type { AnyStreamOptions } from '../../../log/streams/streams.js';
+import { Cancellation } from '../../../platform/abort.js';
+import { MemoirError } from '../../../platform/errors.js';
+import { platform } from '../../../platform/platform.js';
+import { SerialQueue } from '../../../platform/serial-queue.js';
+import type { Holder, StoredFollowers } from '../../../projections/history/pins.js';
+import type { StoreParts } from '../../../store/store-parts.js';
+import { followingError, noConsumerError } from '../consumer-errors.js';
+import type { ConsumerRegistry, FollowRequest } from '../consumer-registry.js';
+import { ConsumerLease, type Creation } from './consumer-lease.js';
+import { CurrentHistory } from './current-history.js';
+import { LeaseWatch, renewalOf } from './lease-watch.js';
+import { LeasedIterator } from './leased-iterator.js';
+
+/** The longest time between two updates of the records, in ms. */
+const UPDATE_MS_MAX = 1000;
+/** Renewals within the duration of a lease, at least. */
+const RENEWALS = 3;
+const NAME_LENGTH_MAX = 200;
+
+export interface LeasedConsumersParts {
+  readonly parts: StoreParts;
+  /** It has `positions`. */
+  readonly log: BlockLog;
+  readonly takeoverMs: number;
+  readonly sync: () => Promise<void>;
+}
+
+type Change = (records: ConsumerRecords, isFree: (record: ConsumerRecord) => boolean) => void;
+
+export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
+  readonly #parts: LeasedConsumersParts;
+  readonly #history: CurrentHistory;
+  readonly #watch = new LeaseWatch();
+  /** Those of the loops of this process, oldest first. One that has ended stays until that is written. */
+  readonly #leases = new Set<ConsumerLease>();
+  readonly #updates = new SerialQueue();
+  readonly #closing = new Cancellation();
+  readonly #openedAt = platform.clock();
+  /** As of the last update. */
+  #records: ConsumerRecords = new Map();
+  #nextSave: Promise<void> | undefined;
+  #savedRestore: Promise<void> | undefined;
+  #closed: Promise<void> | undefined;
+
+  constructor(parts: LeasedConsumersParts) {
+    this.#parts = parts;
+    this.#history = new CurrentHistory(parts.parts.log, parts.log);
+  }
+
+  /** Call before the store receives blocks. @throws (rejects) `Damaged`, `LogRefused` */
+  async load(): Promise<void> {
+    const { feed, retention } = this.#parts.parts;
+    await this.#update();
+    retention.storedFollowers = this;
+    const reset = (): void => {
+      this.#history.reset();
+      this.#savedRestore = this.#save();
+    };
+    feed.add({ deliver: () => undefined, end: () => this.#stop(), reset });
+  }
+
+  /** Call when the store is open. Keeps the records up to date until it closes. */
+  async run(): Promise<void> {
+    while (await this.#waitForNextUpdate()) await this.#save();
+  }
+
+  list(): readonly ConsumerPosition[] {
+    const records = new Map(this.#records);
+    for (const lease of this.#leases) {
+      const record = lease.preview(records.get(lease.name));
+      if (record !== undefined) records.set(lease.name, record);
+    }
+    return [...records.values()].map((record) => positionOf({ ...record, status: this.#statusOf(record) }));
+  }
+
+  holders(): readonly Holder[] {
+    const since = this.#openedAt;
+    return this.#held.map(({ name, offset }) => ({
+      kind: 'cursor',
+      label: `the consumer ${name}`,
+      offset,
+      since,
+      bytes: 0,
+    }));
+  }
+
+  follow(request: FollowRequest): LeasedIterator {
+    const { parts, takeoverMs, sync } = this.#parts;
+    const { from: _, ...stream } = copyGraph(request.stream);
+    checkNameLength(request.name);
+    this.#refuseIfFollowing(request.name);
+    // Checks the options.
+    parts.streams.cursor(stream).close();
+    const lease = new ConsumerLease(request, this.#creationBy(request.stream), takeoverMs);
+    this.#leases.add(lease);
+    const save = (): Promise<void> => this.#save();
+    void save();
+    const iterator = new LeasedIterator({ parts, history: this.#history, lease, stream, sync, save });
+    platform.reclaimer.watch(iterator, () => lease.end());
+    return iterator;
+  }
+
+  /** If another process has the lease, waits until that is renewed or has expired. */
+  async remove(name: string): Promise<void> {
+    let first: ConsumerRecord | undefined;
+    for (;;) {
+      this.#parts.parts.streams.checkOpen();
+      this.#refuseIfFollowing(name);
+      await this.#update((records, isFree) => {
+        const record = records.get(name);
+        first ??= record;
+        if (record !== undefined && isFree(record)) records.delete(name);
+      });
+      if (first === undefined) throw noConsumerError(name);
+      const lease = this.#records.get(name)?.lease;
+      if (lease === undefined) return;
+      if (first.lease === undefined || renewalOf(lease) !== renewalOf(first.lease))
+        throw followingError(name, 'in another process');
+      await this.#waitForNextUpdate();
+    }
+  }
+
+  async applyLimits(isOverLimit: (position: ConsumerPosition) => Promise<boolean>): Promise<void> {
+    await this.#update();
+    const over: ConsumerPosition[] = [];
+    for (const position of this.#held) if (await isOverLimit(position)) over.push(position);
+    if (over.length === 0) return;
+    await this.#update((records) => {
+      for (const { name, offset } of over) {
+        const record = records.get(name);
+        if (record?.offset === offset) records.set(name, { ...record, status: 'released' });
+      }
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#stop();
+    this.#closed ??= this.#leases.size > 0 ? this.#update() : this.#savedRestore;
+    await this.#closed;
+  }
+
+  get #held(): readonly ConsumerPosition[] {
+    return this.list().filter(({ status }) => status === 'held');
+  }
+
+  #stop(): void {
+    this.#closing.abort();
+    for (const lease of this.#leases) lease.end();
+  }
+
+  /** Returns false if the store is closing. */
+  async #waitForNextUpdate(): Promise<boolean> {
+    await platform.wait(Math.min(UPDATE_MS_MAX, this.#parts.takeoverMs / RENEWALS), this.#closing);
+    return !this.#closing.aborted;
+  }
+
+  /** An update in the background. Calls share one that has not begun. */
+  async #save(): Promise<void> {
+    this.#nextSave ??= this.#update().catch((error: unknown) => {
+      if (this.#leases.size > 0 && !this.#closing.aborted) this.#parts.log.report(error);
+    });
+    await this.#nextSave;
+  }
+
+  /** Reads the records, and writes the positions and leases of this process. */
+  async #update(change?: Change): Promise<void> {
+    await this.#updates.run(async () => {
+      this.#nextSave = undefined;
+      const askedAt = platform.elapsed();
+      const isFree = (record: ConsumerRecord): boolean => this.#watch.isFree(record, askedAt);
+      const leases = [...this.#leases];
+      const ended = leases.filter(({ isEnded }) => isEnded);
+      try {
+        this.#records = await this.#parts.log.positions!.update((records) => {
+          for (const lease of leases) lease.propose(records, isFree);
+          this.#history.carryOver(records);
+          change?.(records, isFree);
+        });
+      } catch (error) {
+        this.#watch.forget();
+        throw error;
+      }
+      this.#watch.observe(this.#records);
+      for (const lease of leases) lease.accept(this.#records, askedAt);
+      for (const lease of ended) this.#leases.delete(lease);
+    });
+  }
+
+  #statusOf(record: ConsumerRecord): ConsumerStatus {
+    if (!this.#history.has(record)) return 'invalid';
+    return record.offset + 1 < this.#parts.log.floor ? 'released' : (record.status ?? 'held');
+  }
+
+  /** An error in `from` counts only if the consumer turns out to be new. */
+  #creationBy(stream: AnyStreamOptions): Creation {
+    try {
+      const cursor = this.#parts.parts.streams.cursor(stream);
+      cursor.close();
+      return this.#history.at(cursor.next - 1);
+    } catch (error) {
+      if (error instanceof MemoirError) return error;
+      throw error;
+    }
+  }
+
+  #refuseIfFollowing(name: string): void {
+    for (const lease of this.#leases) if (lease.name === name && !lease.isEnded) throw followingError(name);
+  }
+}
+
+function checkNameLength({ length: actual }: string): void {
+  if (actual <= NAME_LENGTH_MAX) return;
+  const message = `name must have at most ${NAME_LENGTH_MAX} characters on a shared log, got ${actual}`;
+  throw new MemoirError('OptionInvalid', message, { path: 'name', limit: NAME_LENGTH_MAX, actual });
+}
