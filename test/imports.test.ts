@@ -9,7 +9,7 @@ import { filesIn, root } from './support/repository/repository.js';
 
 /** The layers below the entry `memoir`. Each may import only from those before it. */
 const LAYERS = ['platform', 'codecs', 'log', 'projections', 'txn', 'store', 'features', 'full-store'];
-const OUTER = ['commands', 'control', 'fp', 'fsm', 'inspector', 'metrics', 'server', 'testing'];
+const OUTER = ['commands', 'control', 'fp', 'fsm', 'inspector', 'metrics', 'mirror', 'server', 'testing'];
 
 /** The problems that oxlint finds in files with the rules of this repository: `path: rule`. */
 function lint(files: Readonly<Record<string, string>>): string[] {

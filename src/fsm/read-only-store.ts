@@ -36,6 +36,9 @@ const METHODS = [
 /** For `memoir/metrics`. */
 const HISTOGRAMS = Symbol.for('memoir.histograms');
 
+/** For `memoir/mirror`. */
+const SETUP = Symbol.for('memoir.setup');
+
 /** For `memoir/testing`: drops the history before an offset. */
 export const COMPACT = Symbol.for('memoir.compact');
 
@@ -69,6 +72,7 @@ export function readOnlyStore(store: Store<Tables>, guard: CommandGuard): Readab
   const reads = Object.fromEntries(METHODS.map((name) => [name, checked(name, methods[name]!.bind(store))]));
   return Object.defineProperties(reads, {
     [HISTOGRAMS]: { value: methods[HISTOGRAMS]!.bind(store) },
+    [SETUP]: { value: methods[SETUP]!.bind(store) },
     [INSPECT]: { value: methods[INSPECT]!.bind(store) },
     [COMPACT]: { value: store.compact.bind(store) },
     lineage: { get: () => store.lineage, enumerable: true },

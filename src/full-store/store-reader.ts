@@ -1,5 +1,6 @@
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
+import { currentSchema } from '../codecs/evolution/current-schema.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import { openStream, scanStream } from '../features/events/stream-methods.js';
 import type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
@@ -14,6 +15,7 @@ import type { AnyHandler, Consumption } from '../features/consumers/consumer.js'
 import { offsetOf, type Position } from '../log/position.js';
 import { SYNC, type Pacer } from '../platform/pacer.js';
 import { runStepsNow, type Steps } from '../platform/steps.js';
+import { definitionsOf } from '../projections/tables/engine-definitions.js';
 import type { View } from '../projections/views/view-types.js';
 import { takeSnapshot, type Snapshot } from '../features/snapshots/snapshot.js';
 import { CoreReader } from '../store/core-reader.js';
@@ -40,6 +42,9 @@ type From = Pick<HistoryRange, 'from'>;
 
 /** The key of a method for `memoir/metrics`, which a read-only copy of the methods has, too. */
 const HISTOGRAMS = Symbol.for('memoir.histograms');
+
+/** The same for `memoir/mirror`. */
+const SETUP = Symbol.for('memoir.setup');
 
 /** The reading methods of the core, and those of the features. */
 export class StoreReader<S extends Tables, E extends Events> extends CoreReader<S, E> implements ReadableStore<S, E> {
@@ -169,6 +174,13 @@ export class StoreReader<S extends Tables, E extends Events> extends CoreReader<
   /** The histograms behind the durations in `stats`. They tell their listeners of each duration. */
   [HISTOGRAMS](): Pick<FullParts['writes'], 'durations' | 'syncs'> {
     return this.#parts.writes;
+  }
+
+  [SETUP](): object {
+    const { settings, engine, erasures, streams } = this.#parts;
+    streams.checkOpen();
+    const schema = currentSchema({ ...settings, definitions: definitionsOf(engine) });
+    return { schema, onError: settings.onError, whenErased: () => erasures.whenIdle() };
   }
 
   check(): void {

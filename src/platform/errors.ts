@@ -48,6 +48,7 @@ export interface ErrorFields {
     | 'DependencyChanged'
     | 'ProjectionDiffers'
     | 'LogRewound'
+    | 'MirrorFailed'
     | 'NodeLocal'
     | 'QueryInvalid'
     | 'QueryTooLarge'
