@@ -1,8 +1,8 @@
 // Followers with and without a name. Each gets the batches from its position on, or an error that says why not.
 import { feature, type Feature } from '../harness/feature.js';
-import { ALL_KINDS, ON_A_LOG } from '../harness/kinds.js';
+import { ALL_KINDS, ON_A_LOG, SHARED } from '../harness/kinds.js';
 import { anyOf, expectMatch, expectTrue } from '../harness/match.js';
-import { attempt, attemptAsync, inTime, type Outcome } from '../harness/outcome.js';
+import { attempt, attemptAsync, inTime, until, type Outcome } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Batch, Store } from '../harness/store-types.js';
 import type { World } from '../harness/world.js';
@@ -97,6 +97,12 @@ function consumersOf(isNamed: boolean): Feature {
       const { model } = world;
       const running = new Map<string, Follower>();
       const positions = new Map<string, Position>();
+      const listed = (): string[] =>
+        world.writer
+          .consumers()
+          .map(({ name }) => name)
+          .sort();
+      const expected = (): string[] => [...positions.keys()].sort();
 
       async function forget(id: string): Promise<void> {
         running.delete(id);
@@ -156,9 +162,13 @@ function consumersOf(isNamed: boolean): Feature {
             run: (id) => (running.has(id) ? undefined : forget(id)),
           }),
         },
+        async settle() {
+          // The writer changes, and learns of the consumers of other processes a moment later.
+          if (!isNamed || !world.is(SHARED)) return;
+          await until('the writer lists the consumers', () => listed().join() === expected().join());
+        },
         check() {
-          const names = isNamed ? world.writer.consumers().map(({ name }) => name) : undefined;
-          if (names !== undefined) expectMatch('the names of consumers', names.sort(), [...positions.keys()].sort());
+          if (isNamed) expectMatch('the names of consumers', listed(), expected());
         },
         async onClosed() {
           for (const follower of running.values()) while (await follower.take(true));
