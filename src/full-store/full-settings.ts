@@ -25,6 +25,7 @@ import { withMeasuredRows } from '../features/quotas/quotas.js';
 import { TableLinker } from '../features/references/link-table.js';
 import type { ReferenceSettings } from '../features/references/references-feature.js';
 import { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
+import { lineageOfCopy } from '../log/lineage.js';
 import { machineOf, withSortedMaps, type MachineSettings } from '../features/state-machines/machine-settings.js';
 import { upgradesOf } from '../features/upgrades/upgrade.js';
 import type { UpgradeSettings } from '../features/upgrades/upgrades-feature.js';
@@ -115,6 +116,7 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
     releases,
     isReadOnly,
     snapshot,
+    lineage: snapshot === undefined ? core.lineage : (options.lineage ?? lineageOfCopy(core.lineage)),
     stateHash,
     ...expirySettings(options),
     ...timerSettings(options),

@@ -9,6 +9,7 @@ import { LoadedState, type LoadPlan } from '../features/snapshots/snapshot-loade
 import { sliceMsOf } from '../features/snapshots/snapshot.js';
 import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 import type { AnyBatch } from '../log/batch.js';
+import { isCopiedLog, isSameLog, lineageOfCopy } from '../log/lineage.js';
 import { platform } from '../platform/platform.js';
 import { FOREIGN_ERASURE } from '../features/erasure/targets/erasure-plan.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
@@ -82,7 +83,9 @@ export class SnapshotRestore {
     const { lineage: given } = this.#options;
     if (typeof given === 'function') return checkLineage(given(this.#image, this.#loaded?.newestWithId as never));
     const continues = this.#image.lineage === log.lineage && this.#image.offset >= log.head;
-    return given ?? (continues ? log.lineage : platform.lineage());
+    if (given !== undefined || continues) return given ?? log.lineage;
+    const isCopy = isCopiedLog(log.lineage) || !isSameLog(this.#image.lineage, log.lineage);
+    return isCopy ? lineageOfCopy(platform.lineage()) : platform.lineage();
   }
 
   /**

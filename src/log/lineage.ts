@@ -6,6 +6,18 @@ const KEPT_DIGITS = 16;
 
 const GENERATED = /^[0-9a-f]{32}$/;
 
+/** The first digits of the lineage of a copy. They are among those that a crash keeps. */
+const COPY_DIGITS = 'c0b1ed00';
+
+/** The lineage of a log that was copied, or made by a repair. @param random 32 random hexadecimal digits */
+export function lineageOfCopy(random: string): string {
+  return COPY_DIGITS + random.slice(COPY_DIGITS.length);
+}
+
+export function isCopiedLog(lineage: string): boolean {
+  return lineage.startsWith(COPY_DIGITS);
+}
+
 /**
  * The lineage of a log after a crash that may have lost entries. Positions in the log before the crash are refused, but
  * `isSameLog` still recognises it, unlike a copy or a restored one.

@@ -50,6 +50,9 @@ export class OutboxControl implements StoreEffects {
     const former = this.#parts.reader.formerLog(effect);
     if (former === undefined) throw invalid(`the effect ${show(effect)} is not waiting: it goes on by itself`);
     await this.#parts.writer.commit(effect, (tx) => {
+      const { outbox } = this.#parts.reader;
+      // Other effects that have had no event keep waiting.
+      for (const { name } of outbox.effects) outbox.register(tx, name);
       tx.writer(EFFECTS_TABLE).update(effect, { lineage: tx.lineage });
       const deliveries = tx.writer(DELIVERIES_TABLE);
       const older = rowsOf(deliveries, 'inOrder', effect).filter(({ at, parked }) => parked === undefined && at < from);

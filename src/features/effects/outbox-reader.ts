@@ -101,8 +101,11 @@ export class OutboxReader implements Listener {
 
   /** The log in which an effect was running, if the store has been restored or copied since. */
   formerLog(effect: string): string | undefined {
-    const lineage = this.rowOf(effect)?.lineage;
-    return lineage === undefined || isSameLog(lineage, this.#parts.log.lineage) ? undefined : lineage;
+    const { outbox, log } = this.#parts;
+    const row = this.rowOf(effect);
+    if (row === undefined && !outbox.defines(effect)) return undefined;
+    const lineage = row?.lineage ?? outbox.firstLineage(log.lineage, this.#current.effects.values());
+    return isSameLog(lineage, log.lineage) ? undefined : lineage;
   }
 
   stats(): readonly EffectStats[] {

@@ -7,7 +7,7 @@ import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
 // The tables are in the store like any others, so that snapshots, replicas and exports have them. Only the store writes
 // them. A user's table cannot have their names in a store that has effects.
 
-/** A table with a row for each effect that has ever had something to do. */
+/** A table with a row for each effect that has ever had something to do, or was waiting when one was resumed. */
 export const EFFECTS_TABLE = 'memoir.effects';
 
 const EffectRow = t.strict({

@@ -1,12 +1,16 @@
 import { getOrInsert } from '../../platform/maps.js';
 import type { EventDefinition } from '../events/event.js';
 import type { AnyBatch, AnyChange, AnyEvent } from '../../log/batch.js';
+import { isCopiedLog, isSameLog } from '../../log/lineage.js';
 import { platform } from '../../platform/platform.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EffectDefinition } from './effect.js';
 import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
 import { EFFECTS_TABLE, type DeliveryRow, type EffectRow } from './outbox-tables.js';
+
+/** Stands for the lineage of the log that a copy was made of. */
+const ORIGINAL = 'original';
 
 /** The batch that has an event. */
 type Origin = Pick<AnyBatch, 'offset' | 'at' | 'meta'> & { readonly id: string };
@@ -51,10 +55,34 @@ export class Outbox {
       if (types.has(event.type)) this.#add(tx, origin, effect, event, i + 1);
   }
 
+  /**
+   * The log to which an effect without a row belongs. In a copy, that is the original until the other effects have been
+   * resumed: the copy has then taken its place.
+   *
+   * @param rows those of all effects
+   */
+  firstLineage(lineage: string, rows: Iterable<EffectRow>): string {
+    if (!isCopiedLog(lineage)) return lineage;
+    const all = [...rows];
+    const isResumed = (row: EffectRow): boolean => isSameLog(row.lineage, lineage);
+    const defined = all.filter((row) => this.defines(row.name));
+    return all.some(isResumed) && defined.every(isResumed) ? lineage : ORIGINAL;
+  }
+
+  defines(effect: string): boolean {
+    return this.effects.some(({ name }) => name === effect);
+  }
+
+  /** Gives an effect its row, unless it has one. */
+  register(tx: OpenTransaction, effect: string): void {
+    const rows = tx.writer(EFFECTS_TABLE);
+    if (rows.has(effect)) return;
+    const lineage = this.firstLineage(tx.lineage, rows.scan() as Iterable<EffectRow>);
+    rows.insert({ name: effect, lineage, runner: this.process } satisfies EffectRow);
+  }
+
   #add(tx: OpenTransaction, { id, offset, at, meta }: Origin, effect: string, event: AnyEvent, place: number): void {
-    const { lineage } = tx;
-    const known = tx.writer(EFFECTS_TABLE);
-    if (!known.has(effect)) known.insert({ name: effect, lineage, runner: this.process } satisfies EffectRow);
+    this.register(tx, effect);
     const version = this.events.get(event.type)!.migrations.length + 1;
     const key = deliveryKey(effect, id, at, place);
     const row = { key, effect, offset, place, at, meta, version, parked: undefined, ...event };

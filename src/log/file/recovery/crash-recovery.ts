@@ -1,7 +1,7 @@
 import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { NO_DIGEST } from '../../format/frame.js';
-import { lineageAfterCrash } from '../../lineage.js';
+import { lineageAfterCrash, lineageOfCopy } from '../../lineage.js';
 import { FolderIndexes } from '../segment-indexes/folder-indexes.js';
 import type { EntryRef } from '../segments/hash-chain.js';
 import { finishReset } from './log-reset.js';
@@ -114,7 +114,7 @@ async function withLineage(
   if (marker !== undefined && !isCopy) return { ...found, lineage: marker.lineage, hasShutdownMarker: true };
   const newest = found.segments.at(-1)?.header;
   if (newest?.policy === 'always' && !isCopy) return { ...found, lineage: newest.lineage, hasShutdownMarker: false };
-  const token = host.token();
+  const token = isCopy ? lineageOfCopy(host.token()) : host.token();
   const lineage = isCopy || newest === undefined ? token : lineageAfterCrash(newest.lineage, token);
   const { offset, digest } = last;
   await writeShutdownMarker(host.disk, dir, { offset, digest, lineage, isReset: marker?.isReset === true });

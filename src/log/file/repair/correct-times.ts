@@ -2,6 +2,7 @@ import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { correctBatch, correctSnapshot } from '../../format/correct-time.js';
 import { readFrame } from '../../format/frame.js';
 import { readSnapshotHeader } from '../../format/snapshot-decoder.js';
+import { lineageOfCopy } from '../../lineage.js';
 import { readIfExists, writeAtomically } from '../files/atomic-write.js';
 import type { Host } from '../host/host.js';
 import { logFilesOf } from '../recovery/log-reset.js';
@@ -43,7 +44,11 @@ export async function correctTimes(
     last = newest.last;
   }
   if (last !== undefined)
-    await writeShutdownMarker(disk, to, { ...last, lineage: host.token(), isReset: segments.length === 0 });
+    await writeShutdownMarker(disk, to, {
+      ...last,
+      lineage: lineageOfCopy(host.token()),
+      isReset: segments.length === 0,
+    });
   if (newest?.header.format === '1') {
     await endFormat1(disk, to, { ...newest.header, last: newest.last });
     await endFormat1(disk, dir, { ...newest.header, last: newest.original });

@@ -1,4 +1,5 @@
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
+import { lineageOfCopy } from '../../lineage.js';
 import { removeIndexes } from '../segment-indexes/folder-indexes.js';
 import { removeFaultyIndexes } from '../segment-indexes/verify-indexes.js';
 import { NewerFormatError, readSegmentHeader } from '../segments/segment-header.js';
@@ -101,7 +102,12 @@ export async function repairLocked(
   // The marker is written first: if the repair is interrupted, the log does not match it, and so is not taken for
   // valid.
   const isReset = segments.length === 0 && (files.start !== undefined || last.offset > 0);
-  await writeShutdownMarker(disk, dir, { offset: last.offset, digest: last.digest, lineage: host.token(), isReset });
+  await writeShutdownMarker(disk, dir, {
+    offset: last.offset,
+    digest: last.digest,
+    lineage: lineageOfCopy(host.token()),
+    isReset,
+  });
   const aside = asideFolder(dir, host.token());
   if (dropped.length > 0) await disk.makeDir(aside);
   for (const name of dropped) {

@@ -1,0 +1,67 @@
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { expect, it, onTestFinished } from 'vitest';
+
+import { createStore, openStore, readSnapshot } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
+import { events, mailsTo, tables } from '../../../support/effects/mail-effects.js';
+
+function withEffects(names: readonly string[]) {
+  const sent: string[] = [];
+  const effects = names.map((name) => mailsTo((id) => void sent.push(`${name} ${id}`), { name }));
+  return { sent, options: { tables, events, effects, onError: () => undefined } };
+}
+
+async function open(dir: string, ...names: readonly string[]) {
+  const { sent, options } = withEffects(names);
+  const store = await openStore({ ...options, log: fileLog({ dir, fsync: 'never' }) });
+  onTestFinished(() => store.close());
+  return { store, sent, states: () => store.stats().effects.map(({ state }) => state) };
+}
+
+/** Its original has had no events, and a program without effects has opened it. */
+async function copiedFolder(): Promise<string> {
+  const root = mkdtempSync(join(tmpdir(), 'memoir-effects-'));
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const { store } = await open(join(root, 'live'));
+  await store.transact((tx) => tx.tickets.put({ id: 't1' }));
+  await store.close();
+  cpSync(join(root, 'live'), join(root, 'copy'), { recursive: true });
+  await (await open(join(root, 'copy'))).store.close();
+  return join(root, 'copy');
+}
+
+it('an effect waits in a copied folder although it had no event before', async () => {
+  const { store, sent } = await open(await copiedFolder(), 'mails');
+  await store.transact((tx) => tx.emit('Opened', { id: 'a' }));
+  await expect(store.effects.idle()).rejects.toThrow('store.effects.resume');
+  expect(sent).toEqual([]);
+  await store.effects.resume('mails', { from: 'earliest' });
+  await store.effects.idle();
+  expect(sent).toEqual(['mails a']);
+});
+
+it('new effects wait in a copy until all others are resumed', async () => {
+  const dir = await copiedFolder();
+  const first = await open(dir, 'search', 'mails');
+  await first.store.effects.resume('search', { from: 'latest' });
+  await first.store.close();
+  const second = await open(dir, 'search', 'mails', 'calls');
+  expect(second.states()).toEqual(['running', 'waiting', 'waiting']);
+  for (const name of ['mails', 'calls']) await second.store.effects.resume(name, { from: 'latest' });
+  await second.store.close();
+  expect((await open(dir, 'mails', 'letters')).states()).toEqual(['running', 'running']);
+});
+
+it('an effect without events waits in a store that has the snapshot of another one', async () => {
+  const { options } = withEffects(['mails']);
+  const [live, restored] = [createStore(options), createStore(options)];
+  const bytes = await live.snapshot().toBytes();
+  live.transact((tx) => tx.tickets.put({ id: 't1' }));
+  for (const store of [live, restored]) await store.restore(bytes);
+  const started = createStore({ ...options, snapshot: await readSnapshot(bytes) });
+  const states = [live, restored, started].map((store) => store.stats().effects[0]!.state);
+  expect(states).toEqual(['running', 'waiting', 'waiting']);
+});
