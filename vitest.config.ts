@@ -38,6 +38,7 @@ const slow = [
   'index-history',
   'libraries',
   'log-follower',
+  'log-indexes',
   'log-retention',
   'many-at-once',
   'named-consumer',

@@ -11,6 +11,14 @@ export interface BatchReader {
   at(offset: number): Steps<AnyBatch>;
 }
 
+/** The batches that an index lists under some keys. */
+export interface FoundBatches {
+  /** Ascending. */
+  readonly offsets: readonly number[];
+  /** If there is a faster way to read them, in this order, than `Archive.reader`. */
+  readonly reader?: BatchReader;
+}
+
 /** Two offsets, inclusive. */
 export interface OffsetRange {
   readonly from: number;
@@ -74,11 +82,11 @@ export interface Archive {
   /** The error for a batch below a floor that can be read, but only with a promise; undefined for other batches. */
   asyncReadError(requested: number, floor: number): MemoirError | undefined;
   batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo>;
-  /** The batches that may change a row, ascending; undefined if the log has no index. */
-  offsetsOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<readonly number[] | undefined>;
-  /** Undefined if the log has no index. */
+  /** The batches that may change a row; undefined if no index helps, so that all have to be read. */
+  batchesOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined>;
+  /** Undefined unless `isSync`. */
   stream(name: string): ArchivedStream | undefined;
-  /** Searches the batches for the events of a stream. */
+  /** Loads the events of a stream, by index if the log has one. */
   scanStream(name: string, pacer: Pacer): Steps<ScannedStream>;
   /** The offsets of the snapshots. */
   snapshots(pacer: Pacer): Steps<readonly number[]>;
@@ -88,6 +96,10 @@ export interface Archive {
   inspectState(offset: number, pacer: Pacer): Steps<void>;
   /** Drops what it has cached. Call when values were erased from the log. */
   forget(): void;
+}
+
+export function* offsetsIn({ from, to }: OffsetRange): Generator<number> {
+  for (let offset = from; offset <= to; offset++) yield offset;
 }
 
 /** The events of a stream in a batch. */

@@ -15,6 +15,8 @@ export interface Indexer {
   readonly written: KeySource;
   /** Further keys that migration steps give to entries of a schema; undefined if no step applies to them. */
   migrated(schema: WrittenSchema): KeySource | undefined;
+  /** The same for entries of all schemas. Its `id` has only letters and digits. */
+  readonly allMigrated: () => KeySource;
   /** Receives failures of the work in the background. */
   onError(error: unknown): void;
 }
@@ -53,13 +55,27 @@ export interface IndexedLog {
   bytesFrom(offset: number): number;
 }
 
-/** What a log in files can do beyond the contract of all logs. */
+/** The index of a log that can only be read with promises. */
+export interface AsyncIndex {
+  /** As in `IndexedLog`. @throws `OffsetCompacted`, `LineageChanged` */
+  find(search: KeySearch, pacer: Pacer): Steps<FoundEntries>;
+}
+
+export interface FoundEntries {
+  /** Ascending. */
+  readonly offsets: readonly number[];
+  /** The first of them between two offsets, by offset. It lacks those that were removed, changed or damaged. */
+  read(from: number, to: number): Promise<ReadonlyMap<number, LogEntry>>;
+}
+
+/** What the logs of memoir can do beyond the contract of all logs. */
 export interface IndexableLog {
   /** False if the disk cannot be read synchronously, so that `index` returns undefined. */
   readonly canIndex?: boolean;
   /** The schemas of all entries, oldest first. */
   schemas?(): readonly SchemaRange[];
   index?(indexer: Indexer): IndexedLog | undefined;
+  asyncIndex?(indexer: Indexer): AsyncIndex;
   /** Builds and saves missing indexes in the background from now on. Only a writer can. */
   startIndexing?(): void;
   /** Records that the log retains everything unless it is told otherwise. Call it before the first append. */

@@ -100,9 +100,9 @@ export class RetainedLog implements ReadOnlyLog {
     for (let offset = from; offset <= to; offset++) yield this.at(offset);
   }
 
-  /** Reads batches from memory where it has them. */
-  reader(pacer: Pacer): BatchReader {
-    if (!pacer.isSync) return new RetainedReader(this, pacer);
+  /** Reads batches from memory where it has them. @param older reads the others; default: that of the archive */
+  reader(pacer: Pacer, older?: BatchReader): BatchReader {
+    if (!pacer.isSync) return new RetainedReader(this, pacer, older);
     this.#reader ??= new RetainedReader(this, pacer);
     return this.#reader;
   }
@@ -123,10 +123,10 @@ class RetainedReader implements BatchReader {
   readonly #pacer: Pacer;
   readonly #older: BatchReader | undefined;
 
-  constructor(log: RetainedLog, pacer: Pacer) {
+  constructor(log: RetainedLog, pacer: Pacer, older = log.archive?.reader(pacer)) {
     this.#log = log;
     this.#pacer = pacer;
-    this.#older = log.archive?.reader(pacer);
+    this.#older = older;
   }
 
   *at(offset: number): Steps<AnyBatch> {

@@ -1,8 +1,9 @@
 // Random programs on a whole store, against a naive model. CONTRIBUTING.md says how a feature joins them.
 import { readFileSync } from 'node:fs';
 
-import { expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 
+import { useSmallRuns } from '../support/logs/small-runs.js';
 import { randomSeed } from '../support/random/random-seed.js';
 import { features } from './features.js';
 import { Crossings } from './harness/crossings.js';
@@ -17,6 +18,8 @@ const FOCUSED_MAX = 500;
 function report({ program, error }: Failure, advice: string): Error {
   return new Error(`this program fails, see the cause below:\n${printProgram(program)}\n${advice}`, { cause: error });
 }
+
+beforeEach(useSmallRuns);
 
 it('a whole store does what the model does, in programs that cross all pairs of features', async () => {
   if (MEMOIR_PROGRAM !== undefined) {

@@ -4,17 +4,17 @@ import type { Indexer } from '../../log/indexed-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { FullParts } from '../full-parts.js';
 import type { EntryDecoders } from './entry-decoders.js';
-import { collectKeys, migrationId, rowKey, UNMIGRATED_KEY } from './index-keys.js';
+import { allMigrationsId, collectKeys, migrationId, rowKey, UNMIGRATED_KEY } from './index-keys.js';
 
-/** @param erasure returns the offset of the newest erasure of the log */
+/** @param mayBeErased whether the log may have erased values of a batch that are still in memory */
 export function batchIndexer(
   { log, settings }: FullParts,
   decoders: () => EntryDecoders,
-  erasure: () => number,
+  mayBeErased: (offset: number) => boolean,
 ): Indexer {
-  /** Memory has the newest batches decoded. An erasure reaches it later than the log. */
+  /** Memory has the newest batches decoded. */
   const asWritten = (entry: LogEntry): AnyBatch => {
-    const isSame = entry.offset > erasure() && decoders().schemaOf(entry.schema).isCurrent;
+    const isSame = !mayBeErased(entry.offset) && decoders().schemaOf(entry.schema).isCurrent;
     return (isSame ? log.find(entry.offset) : undefined) ?? decoders().decodeAsWritten(entry);
   };
   return {
@@ -23,6 +23,13 @@ export function batchIndexer(
       const id = migrationId(decoders().schemaOf(schema).tables);
       return id === undefined ? undefined : { id, collect: (entry, add) => collectChanged(decoders(), entry, add) };
     },
+    allMigrated: () => ({
+      id: allMigrationsId(decoders().today),
+      collect(entry, add) {
+        const { tables } = decoders().schemaOf(entry.schema);
+        if ([...tables.values()].some(({ steps }) => steps.length > 0)) collectChanged(decoders(), entry, add);
+      },
+    }),
     onError: settings.onError,
   };
 }

@@ -1,3 +1,4 @@
+import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { tupleOf, type AnyBatch } from '../../log/batch.js';
@@ -72,4 +73,10 @@ export function migrationId(tables: ReadonlyMap<string, StoredTable>): string | 
   const migrated = [...tables].filter(([, { steps }]) => steps.length > 0);
   const ids = migrated.map(([name, { steps }]) => rowKey(name, steps.map(String)).toString(16));
   return ids.length === 0 ? undefined : ids.join(' ');
+}
+
+/** The same for all steps of a schema, as one number. */
+export function allMigrationsId({ tables }: CurrentSchema): string {
+  const all = new Map(tables.map(({ name, upcasts }) => [name, { names: [name], steps: upcasts }]));
+  return hashText(FNV_BASIS, migrationId(all) ?? '').toString(16);
 }

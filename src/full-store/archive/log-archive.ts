@@ -7,13 +7,14 @@ import type {
   ArchivedStream,
   BatchReader,
   BatchToUndo,
+  FoundBatches,
   OffsetRange,
   ScannedStream,
 } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { readSnapshotHeader, verifyChecksum } from '../../log/format/snapshot-decoder.js';
-import type { DiskSpace, IndexableLog, IndexedLog } from '../../log/indexed-log.js';
+import type { AsyncIndex, DiskSpace, IndexableLog, IndexedLog, KeySearch } from '../../log/indexed-log.js';
 import { compactedError } from '../../log/position.js';
 import { MemoirError } from '../../platform/errors.js';
 import { slicedPacer, SYNC, type Pacer } from '../../platform/pacer.js';
@@ -23,11 +24,15 @@ import type { FullParts } from '../full-parts.js';
 import { batchIndexer } from './batch-indexer.js';
 import { EntryCursor } from './entry-cursor.js';
 import { EntryDecoders } from './entry-decoders.js';
+import { foundBatches } from './found-batches.js';
 import { rowKey, streamKey, UNMIGRATED_KEY } from './index-keys.js';
 import { IndexedStream } from './indexed-stream.js';
 import { firstWithin } from './retention-limit.js';
 import { ScannedStreams } from './scanned-streams.js';
 import { storedSource, type StoredBatches, type StoredCursor } from './stored-reader.js';
+
+/** Up to this many batches in memory are read one by one, which needs no database. */
+const SCANNED_BATCHES_MAX = 2 ** 12;
 
 export type ArchivedLog = ReadableLog & IndexableLog;
 
@@ -45,7 +50,8 @@ export class LogArchive implements Archive, StoredBatches {
   readonly #parts: FullParts;
   /** The oldest batch that recovery loaded. */
   readonly #loadedFrom: number;
-  readonly #scanned = new ScannedStreams();
+  #asyncIndex: AsyncIndex | undefined;
+  readonly #scanned: ScannedStreams;
   readonly #damagedSnapshots = new Set<number>();
   #decoders: { readonly version: number; readonly decoders: EntryDecoders } | undefined;
 
@@ -53,6 +59,7 @@ export class LogArchive implements Archive, StoredBatches {
   constructor(parts: FullParts, log: ArchivedLog) {
     this.#parts = parts;
     this.#loadedFrom = parts.log.floor;
+    this.#scanned = new ScannedStreams(parts, (search, pacer) => this.#find(search, pacer));
     this.log = log;
     this.use(log);
     parts.streams.stored = storedSource({ log: parts.log, feed: parts.feed, stored: this });
@@ -61,10 +68,14 @@ export class LogArchive implements Archive, StoredBatches {
   /** Reads from a log that was opened again. */
   use(log: ArchivedLog): void {
     const parts = this.#parts;
-    const erasure = (): number => this.indexed!.erasure;
+    const mayBeErased = (offset: number): boolean =>
+      this.indexed === undefined ? parts.erasures.isRunning : offset <= this.indexed.erasure;
     this.log = log;
-    if (parts.settings.retain !== 'window')
-      this.indexed = log.index?.(batchIndexer(parts, () => this.decoders, erasure));
+    if (parts.settings.retain !== 'window') {
+      const indexer = batchIndexer(parts, () => this.decoders, mayBeErased);
+      this.indexed = log.index?.(indexer);
+      this.#asyncIndex = log.asyncIndex?.(indexer);
+    }
     this.forget();
   }
 
@@ -183,14 +194,30 @@ export class LogArchive implements Archive, StoredBatches {
     return this.decoders.decodeToUndo(entry);
   }
 
-  *offsetsOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<readonly number[] | undefined> {
+  batchesOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined> {
     const keysIn = (schema: WrittenSchema) => {
       const stored = this.decoders.schemaOf(schema).tables.get(table);
       const isMigrated = stored !== undefined && stored.steps.length > 0;
       const keys = [...(stored?.names.map((name) => rowKey(name, key)) ?? []), ...(isMigrated ? [UNMIGRATED_KEY] : [])];
       return { keys, isMigrated };
     };
-    return this.indexed && (yield* this.indexed.find({ ...range, keysIn }, pacer));
+    return this.#find({ ...range, keysIn }, pacer);
+  }
+
+  *#find(search: KeySearch, pacer: Pacer): Steps<FoundBatches | undefined> {
+    if (this.indexed !== undefined) return { offsets: yield* this.indexed.find(search, pacer) };
+    const { log: memory, streams } = this.#parts;
+    const { from, to } = search;
+    // Memory can have batches that the log has removed, and can be read after the store has closed.
+    const isScanned =
+      from >= memory.floor && (to - from < SCANNED_BATCHES_MAX || from < this.log.floor || !streams.isOpen);
+    if (this.#asyncIndex === undefined || pacer.isSync || isScanned) return undefined;
+    const found = yield* this.#asyncIndex.find(search, pacer);
+    return foundBatches(found, {
+      memory,
+      decode: (entry) => this.decoders.decode(entry),
+      fallback: this.reader(pacer),
+    });
   }
 
   stream(name: string): ArchivedStream | undefined {
@@ -206,9 +233,7 @@ export class LogArchive implements Archive, StoredBatches {
   }
 
   scanStream(name: string, pacer: Pacer): Steps<ScannedStream> {
-    const { retained } = this.#parts;
-    const range = { from: retained.retainedFrom, to: retained.head };
-    return this.#scanned.scan(name, retained.reader(pacer), range, this.version);
+    return this.#scanned.scan(name, this.version, pacer);
   }
 
   *snapshots(pacer: Pacer): Steps<readonly number[]> {

@@ -61,7 +61,8 @@ export class LogRetention {
   start(alone: (work: () => Promise<void>) => Promise<void>): void {
     const { parts, log } = this.#parts;
     this.#alone = alone;
-    log.startIndexing?.();
+    // With its default bound, a shared log has little more than memory has.
+    if (this.#isChosen || this.#parts.archive.isSync) log.startIndexing?.();
     if (parts.settings.retain === undefined && this.#limit !== 'all' && 'join' in this.#parts.plan)
       warnOfStreams(parts);
     void this.#disk.check(this.#limit === 'all');

@@ -6,6 +6,7 @@ import { lineageAfterCrash } from '../lineage.js';
 import { BlockAppender, type BlockChanges, type SendBlock } from './block-appender.js';
 import { follows, isLost, renewedError } from './block-chain.js';
 import { BlockPositions } from './block-positions.js';
+import { IndexUpdater } from './block-indexes/index-updater.js';
 import { BlockReader } from './block-reader.js';
 import { BlockRewrite } from './block-rewrite.js';
 import type { BlockStore } from './block-store.js';
@@ -47,6 +48,7 @@ export class BlockLog extends BlockReader implements ByteLog {
   readonly #appender: BlockAppender;
   readonly #warnings = new Warnings();
   #isClosed = false;
+  #indexUpdater: IndexUpdater | undefined;
   /** That of the database when the log was last refreshed. */
   #timeline: string | undefined;
   /** Set if `refresh` has renewed the lineage. */
@@ -178,6 +180,16 @@ export class BlockLog extends BlockReader implements ByteLog {
     await this.#put({ schema: schema.fingerprint });
   }
 
+  startIndexing(): void {
+    this.#indexUpdater = this.indexes && new IndexUpdater(this.indexes, this.report);
+    this.#indexUpdater?.check(this.newest!);
+  }
+
+  override async compact(before: number): Promise<void> {
+    await super.compact(before);
+    this.#indexUpdater?.check(this.newest!);
+  }
+
   async #rewrite(change: LogChange): Promise<LogRewrite> {
     const append = this.#appendEntries.bind(this);
     return BlockRewrite.begin({ store: this.#store, log: this, change, append, report: this.report });
@@ -209,6 +221,7 @@ export class BlockLog extends BlockReader implements ByteLog {
   /** Takes note of the next block, whose entries this process has read. */
   accept(block: Block): void {
     if (block.index !== (this.newest?.index ?? 0) + 1 || (this.newest && !follows(block, this.newest))) return;
+    if (block.process === this.process) this.#indexUpdater?.onAppended(block, this.newest!);
     this.newest = block;
     this.erasure = Math.max(this.erasure, block.erasure ?? 0);
     this.onAccepted(block);
@@ -294,6 +307,7 @@ export class BlockLog extends BlockReader implements ByteLog {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#indexUpdater?.stop();
     this.stopRepeating();
     try {
       // Lets another process write at once. If that fails, it finds out by itself.

@@ -2,8 +2,11 @@ import { onAbort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { LogEntry, ReadableLog, WrittenSchema } from '../byte-log.js';
+import type { AsyncIndex, Indexer } from '../indexed-log.js';
 import { isCompacted } from '../position.js';
 import { follows, isLost, lostBlockError, readBlock, rewoundError } from './block-chain.js';
+import { LogIndexes } from './block-indexes/log-indexes.js';
+import { BlockLocator } from './block-locator.js';
 import type { BlockStore } from './block-store.js';
 import { decodeBlock, firstOffset, type Block } from './block.js';
 import { decodeSchema, encodeSchema } from './stored-schema.js';
@@ -25,14 +28,17 @@ export class BlockReader implements ReadableLog {
   erasure = 0;
   /** The highest number of erasures in any block that was read. */
   #erasureMet = 0;
-  /** The oldest block that can be read. */
   #firstIndex = 1;
   #floor = 1;
+  #locator: BlockLocator;
+  /** Undefined until a store asks for them. */
+  protected indexes: LogIndexes | undefined;
   #outdated: MemoirError | undefined;
   #following: AbortController | undefined;
 
   constructor(store: BlockStore) {
     this.#store = store;
+    this.#locator = new BlockLocator(store);
     this.values = new LargeValues(store, () => this.erasure);
     this.shelf = new BlockSnapshots(store, this.values, () => this.newest);
   }
@@ -47,6 +53,16 @@ export class BlockReader implements ReadableLog {
 
   get floor(): number {
     return this.#floor;
+  }
+
+  /** The index of the oldest block that can be read. */
+  get firstIndex(): number {
+    return Math.max(this.#firstIndex, this.newest?.start ?? 1);
+  }
+
+  asyncIndex(indexer: Indexer): AsyncIndex {
+    this.indexes = new LogIndexes(this.#store, this, indexer);
+    return this.indexes;
   }
 
   /** Whether the log cannot be continued from `newest`, but has to be read again. */
@@ -72,6 +88,7 @@ export class BlockReader implements ReadableLog {
     this.#outdated = undefined;
     // The database may have lost them, too.
     this.#schemas.clear();
+    this.#locator = new BlockLocator(this.#store);
   }
 
   /** Marks this reader as outdated if the log has lost its newest block. */
@@ -132,7 +149,7 @@ export class BlockReader implements ReadableLog {
         head,
       });
     const last = Math.min(to, head);
-    if (from <= last && from >= this.#floor) await this.#checkKept(newest!);
+    if (from <= last && from >= this.#floor) await this.checkKept(newest!);
     if (from < this.#floor) throw this.#compacted(from);
     if (from <= last) yield* this.#readEntries(from, last, newest!);
   }
@@ -143,7 +160,9 @@ export class BlockReader implements ReadableLog {
     if (first > newest.index) throw new MemoirError('LineageChanged', 'another process has restored the log');
     let next = from;
     try {
-      for await (const block of this.readBlocks(await this.#indexOf(from), newest)) {
+      const start = await this.#indexOf(from);
+      const end = to === newest.head ? newest.index : await this.#indexOf(to);
+      for await (const [block] of this.readWithBytes(start, newest, end)) {
         yield* await this.entries(block, from, to);
         if (block.head >= to) return;
         next = block.head + 1;
@@ -159,22 +178,31 @@ export class BlockReader implements ReadableLog {
 
   /** The blocks from an index up to a known one. @throws (rejects) `LineageChanged` if the log has lost that one */
   async *readBlocks(from: number, last = this.newest!): AsyncGenerator<Block, void, undefined> {
+    for await (const [block] of this.readWithBytes(from, last)) yield block;
+  }
+
+  /** Like `readBlocks`, with the bytes of each block. @param to an index at which to end earlier */
+  async *readWithBytes(
+    from: number,
+    last = this.newest!,
+    to = last.index,
+  ): AsyncGenerator<readonly [Block, Uint8Array], void, undefined> {
     let previous: Block | undefined;
-    for await (const bytes of this.#store.read(from, last.index)) {
+    for await (const bytes of this.#store.read(from, to)) {
       const block = decodeBlock(bytes, previous === undefined ? from : previous.index + 1);
       if (block.index === last.index && block.id !== last.id) throw lostBlockError(last);
       if (previous !== undefined && !follows(block, previous)) {
-        await this.#checkKept(last);
+        await this.checkKept(last);
         throw new MemoirError('Damaged', `block ${block.index} was appended after a block that the database had lost`);
       }
       this.checkNotErased(block);
       previous = block;
-      yield block;
+      yield [block, bytes];
     }
   }
 
   /** @throws (rejects) `LineageChanged` */
-  async #checkKept(block: Block): Promise<void> {
+  async checkKept(block: Block): Promise<void> {
     if ((await this.#store.matches?.(block.index, { prefix: block.prefix })) === true) return;
     if (await isLost(this.#store, block)) throw lostBlockError(block);
   }
@@ -218,7 +246,7 @@ export class BlockReader implements ReadableLog {
   /** The entries of a block that are between two offsets. */
   async entries(block: Block, from = 0, to = Infinity): Promise<readonly LogEntry[]> {
     if (block.bodies.length === 0) return [];
-    const schema = await this.#schemaOf(block.schema!);
+    const schema = await this.schemaOf(block.schema!);
     const first = firstOffset(block);
     return block.bodies
       .map((body, i) => ({ offset: first + i, body, schema }))
@@ -229,7 +257,7 @@ export class BlockReader implements ReadableLog {
   async newestSchema(block = this.newest): Promise<WrittenSchema | undefined> {
     // Versions that do not know records keep the schema of a log that they reset.
     const isReset = block !== undefined && block.start > 1 && block.index === block.start;
-    return block?.schema === undefined || isReset ? undefined : this.#schemaOf(block.schema);
+    return block?.schema === undefined || isReset ? undefined : this.schemaOf(block.schema);
   }
 
   /** Stores a schema, so that blocks can refer to it. */
@@ -243,15 +271,8 @@ export class BlockReader implements ReadableLog {
   }
 
   /** The index of the block that has an entry, or of the first block after it. */
-  async #indexOf(offset: number): Promise<number> {
-    let low = this.#firstIndex;
-    let high = this.newest!.index;
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      if ((await readBlock(this.#store, middle)).head < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+  #indexOf(offset: number): Promise<number> {
+    return this.#locator.indexOf(offset, { index: this.#firstIndex - 1, head: this.#floor - 1 }, this.newest!);
   }
 
   /** Removes the blocks whose entries are all before an offset. */
@@ -265,7 +286,7 @@ export class BlockReader implements ReadableLog {
     await this.findFloor();
   }
 
-  async #schemaOf(fingerprint: string): Promise<WrittenSchema> {
+  async schemaOf(fingerprint: string): Promise<WrittenSchema> {
     let schema = this.#schemas.get(fingerprint);
     if (schema === undefined) {
       const bytes = await this.values.get(schemaName(fingerprint));

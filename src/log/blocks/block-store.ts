@@ -61,6 +61,14 @@ export interface BlockStore {
    */
   follow(from: number, signal: AbortSignal): AsyncIterable<Uint8Array>;
 
+  /**
+   * Parts of some blocks, in the given order; undefined for a block that does not exist. Without it, the history of a
+   * row or a stream reads the whole block of each of its entries.
+   */
+  sliceBlocks?(slices: readonly Slice<number>[]): Promise<readonly (Uint8Array | undefined)[]>;
+  /** The same for values. Without it, a lookup in the index reads some values of 64 KiB. */
+  sliceValues?(slices: readonly Slice<string>[]): Promise<readonly (Uint8Array | undefined)[]>;
+
   /** Removes the blocks before an index. The last block always stays. */
   truncate(before: number): Promise<void>;
 
@@ -117,6 +125,15 @@ export interface ExpectedBlock {
   readonly prefix: Uint8Array;
   /** What `timeline` must return, for a store that has it; undefined if it does not matter. */
   readonly timeline?: string | undefined;
+}
+
+/** A part of a block or a value. If that ends earlier, so does the part. */
+export interface Slice<K> {
+  /** The index of the block, or the name of the value. */
+  readonly key: K;
+  /** The position of its first byte, counted from 0. */
+  readonly at: number;
+  readonly length: number;
 }
 
 /** The indexes of the first and the last block in a `BlockStore`. */

@@ -1,5 +1,5 @@
 import { MemoirError } from '../../platform/errors.js';
-import type { BlockRange, BlockTransaction, ExpectedBlock } from '../blocks/block-store.js';
+import type { BlockRange, BlockTransaction, ExpectedBlock, Slice } from '../blocks/block-store.js';
 import type { Query } from './postgres-client.js';
 import { LOCK_MS, type LogTables } from './postgres-tables.js';
 
@@ -23,6 +23,11 @@ const PAGE_BYTES = 2 ** 20;
 
 /** Blocks that one statement replaces or removes. */
 export const BLOCKS_AT_ONCE = 1000;
+
+const COLUMNS = {
+  blocks: { key: 'index', keyType: 'bigint', bytes: 'block' },
+  values: { key: 'name', keyType: 'text', bytes: 'value' },
+};
 
 const LOCK_TIMEOUT = `set_config('lock_timeout', '${LOCK_MS}', true) is not null`;
 
@@ -131,6 +136,31 @@ export class LogStatements implements BlockTransaction {
       blocks,
       isFull: rows.length === limit || blocks.reduce((sum, { length }) => sum + length, 0) >= PAGE_BYTES,
     };
+  }
+
+  /**
+   * `substring` fetches and decompresses a long value only up to the end of the slice (`detoast_attr_slice` in
+   * src/backend/access/common/detoast.c).
+   */
+  async slices(
+    table: keyof typeof COLUMNS,
+    slices: readonly Slice<unknown>[],
+  ): Promise<readonly (Uint8Array | undefined)[]> {
+    const { key, keyType, bytes } = COLUMNS[table];
+    // As a subquery, each slice is a lookup by the primary key. A join could be planned as a scan of the log.
+    const rows = await this.#query(
+      `select (select encode(substring(${bytes} from slice.at + 1 for slice.length), 'base64')
+          from ${this.#place[table]} where log = $1 and ${key} = slice.key)
+        from unnest($2::${keyType}[], $3::int[], $4::int[]) with ordinality slice (key, at, length, place)
+        order by place`,
+      [
+        this.#place.name,
+        slices.map((slice) => slice.key),
+        slices.map(({ at }) => at),
+        slices.map(({ length }) => length),
+      ],
+    );
+    return rows.map(([slice]) => (slice === null ? undefined : bytesOf(slice!)));
   }
 
   /** Removes the blocks before an index. The last block stays. */

@@ -1,7 +1,7 @@
 import { Cancellation, onAbort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import type { BlockRange, BlockStore, ExpectedBlock } from '../blocks/block-store.js';
+import type { BlockRange, BlockStore, ExpectedBlock, Slice } from '../blocks/block-store.js';
 import { Warnings } from '../blocks/warnings.js';
 import type { LogCaps } from '../byte-log.js';
 import { AppendListener } from './append-listener.js';
@@ -109,6 +109,14 @@ export class PostgresBlockStore implements BlockStore {
       yield* blocks;
       next += blocks.length;
     }
+  }
+
+  sliceBlocks(slices: readonly Slice<number>[]): Promise<readonly (Uint8Array | undefined)[]> {
+    return this.#statements.slices('blocks', slices);
+  }
+
+  sliceValues(slices: readonly Slice<string>[]): Promise<readonly (Uint8Array | undefined)[]> {
+    return this.#statements.slices('values', slices);
   }
 
   async *follow(from: number, signal: AbortSignal): AsyncGenerator<Uint8Array> {

@@ -1,7 +1,7 @@
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
-import type { OffsetRange } from '../../log/archive.js';
+import { offsetsIn, type OffsetRange } from '../../log/archive.js';
 import { kindOf, type AnyBatch, type ChangeKind, type Meta } from '../../log/batch.js';
 import type { Log } from '../../log/log.js';
 import type { RetainedLog } from '../../log/retained-log.js';
@@ -39,11 +39,11 @@ export function* historyOf(
   const range = { from, to: Math.min(to, inMemory) };
   const indexed =
     from <= range.to && retained.archive
-      ? yield* retained.archive.offsetsOfRow(table.name, key, range, pacer)
+      ? yield* retained.archive.batchesOfRow(table.name, key, range, pacer)
       : undefined;
-  const batches = retained.reader(pacer);
+  const batches = retained.reader(pacer, indexed?.reader);
   const older: AnyRowChange[] = [];
-  for (const offset of indexed ?? offsetsIn(range)) {
+  for (const offset of indexed?.offsets ?? offsetsIn(range)) {
     const batch = yield* batches.at(offset);
     const change = batch.changes.find(
       (one) => one.table === table.name && compareKeys(table.toPrimaryKey(one.key), key) === 0,
@@ -51,10 +51,6 @@ export function* historyOf(
     if (change !== undefined) older.push(changeOf(batch, change.before, change.after));
   }
   return older.concat(newer.filter(({ offset }) => offset <= to));
-}
-
-function* offsetsIn({ from, to }: OffsetRange): Generator<number> {
-  for (let offset = from; offset <= to; offset++) yield offset;
 }
 
 /** Finds the changes after an offset by the versions of the row. */

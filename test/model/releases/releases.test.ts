@@ -1,8 +1,9 @@
 // Random lives of releases, against a model that knows each value by its identity. CONTRIBUTING.md has an outline.
 import { readFileSync } from 'node:fs';
 
-import { expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 
+import { useSmallRuns } from '../../support/logs/small-runs.js';
 import { randomSeed } from '../../support/random/random-seed.js';
 import { changes } from './changes.js';
 import { drawLife } from './life.js';
@@ -41,6 +42,8 @@ function report({ life, error, trace }: Failure): Error {
   const lines = [`this life fails, see the cause below. ${advice}`, ...trace, JSON.stringify(life)];
   return new Error(lines.join('\n'), { cause: error });
 }
+
+beforeEach(useSmallRuns);
 
 it.skipIf(MEMOIR_PROGRAM !== undefined)('a store keeps every value through a life of releases', async () => {
   if (MEMOIR_LIFE !== undefined) {

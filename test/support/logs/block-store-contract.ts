@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import type { BlockStore, ExpectedBlock } from '../../../src/log/blocks/block-store.js';
+import { sliceBlocks, sliceValues } from '../../../src/log/blocks/slices.js';
 
 /** A database where the blocks of a log can be opened again and again, as by several processes. */
 export interface BlockDatabase {
@@ -63,6 +64,7 @@ export function blockStoreContract(name: string, start: () => Promise<BlockDatab
     reads(open);
     follows(open);
     values(open);
+    slices(open);
   });
 }
 
@@ -266,5 +268,24 @@ function values(open: Open): void {
       expect(await store.list('')).toEqual(['name']);
       expect(await store.get('name')).toEqual(bytesOf(names[i]!));
     }
+  });
+}
+
+function slices(open: Open): void {
+  it('reads parts of blocks and values, in the given order', async () => {
+    const [store] = (await open(1)) as [BlockStore];
+    await fill(store, 3);
+    await store.truncate(2);
+    await store.put('a/b', bytesOf('x'.repeat(50_000) + 'a value'));
+    const blocks = await sliceBlocks(
+      store,
+      [3, 1, 2, 9, 3].map((key, at) => ({ key, at, length: 5 })),
+    );
+    const parts = await sliceValues(
+      store,
+      ['a', 'a/b'].map((key) => ({ key, at: 50_002, length: 3 })),
+    );
+    expect(blocks.map((part) => part && textOf(part))).toEqual(['block', undefined, 'ock 2', undefined, 'k 3']);
+    expect(parts.map((part) => part && textOf(part))).toEqual([undefined, 'val']);
   });
 }

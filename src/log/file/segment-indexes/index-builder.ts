@@ -8,7 +8,7 @@ import { framesIn, type EntrySpan } from '../segments/entry-positions.js';
 import type { Segment, SegmentExtent } from '../segments/segment.js';
 import { TAIL_BYTES } from './index-head.js';
 import type { OpenFiles } from './open-files.js';
-import { Postings } from './postings.js';
+import { Postings } from '../../postings.js';
 
 /** The distance between entries whose positions are indexed, in bytes. Reading one entry reads about as much. */
 const POSITION_INTERVAL_BYTES = 2 ** 11;

@@ -5,7 +5,7 @@ import type { Steps } from '../../../platform/steps.js';
 import { pairsUpTo } from '../segments/entry-positions.js';
 import { encodeHead, type IndexHead, type StoredHead } from './index-head.js';
 import type { OpenFiles } from './open-files.js';
-import { sortByKey } from './postings.js';
+import { sortByKey } from '../../postings.js';
 
 /** Pairs of a key and an entry per page. A lookup reads and verifies whole pages. */
 const PAGE_PAIRS = 64;

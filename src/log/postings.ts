@@ -1,9 +1,9 @@
-import type { Pacer } from '../../../platform/pacer.js';
-import type { Steps } from '../../../platform/steps.js';
+import type { Pacer } from '../platform/pacer.js';
+import type { Steps } from '../platform/steps.js';
 
 const CAPACITY_MIN = 2 ** 10;
 
-/** Pairs of a key and an entry, in the order in which they were added. Entries are counted from 0 in their segment. */
+/** Pairs of a key and an entry, in the order in which they were added. Entries are counted from 0 in their index. */
 export class Postings {
   #keys = new Uint32Array(0);
   #entries = new Uint32Array(0);

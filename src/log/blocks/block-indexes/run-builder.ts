@@ -1,0 +1,78 @@
+import { crc32c } from '../../../codecs/bytes/crc32c.js';
+import type { Pacer } from '../../../platform/pacer.js';
+import type { Steps } from '../../../platform/steps.js';
+import type { LogEntry } from '../../byte-log.js';
+import type { KeySource } from '../../indexed-log.js';
+import { Postings, sortByKey } from '../../postings.js';
+import { firstOffset, type Block } from '../block.js';
+import { PageWriter, type EntryLocation } from './pages.js';
+import { RUN_SIZES } from './run-sizes.js';
+import { finishRun, type Run, type RunExtent } from './run.js';
+
+/**
+ * Blocks with the same number go into the same run. It follows from the block alone, so that processes agree on the
+ * runs without talking to each other.
+ */
+export function runNumberOf({ index, head, counted }: Block): number {
+  const { blocks, entries, entryBytes } = RUN_SIZES;
+  return Math.floor(index / blocks) + Math.floor(head / entries) + Math.floor((counted?.bytes ?? 0) / entryBytes);
+}
+
+/** Indexes the blocks after the last run in memory, until they make a run. */
+export class RunBuilder {
+  readonly number: number;
+  /** The blocks that are completely added. */
+  extent: RunExtent;
+  readonly #source: KeySource;
+  readonly #postings = new Postings();
+  readonly #locations: EntryLocation[] = [];
+
+  /** @param block the first one that will be added */
+  constructor(source: KeySource, block: Block) {
+    const from = firstOffset(block);
+    this.#source = source;
+    this.number = runNumberOf(block);
+    this.extent = { first: block.index, last: block.index - 1, lastId: '', from, to: from - 1, schemas: [] };
+  }
+
+  get postings(): number {
+    return this.#postings.length;
+  }
+
+  /** @param bytes those of the block, which the bodies are views of */
+  *add(block: Block, bytes: Uint8Array, entries: readonly LogEntry[], pacer: Pacer): Steps<void> {
+    const locations = this.#locations;
+    const addKey = (key: number): void => this.#postings.add(key, locations.length);
+    for (const entry of entries) {
+      const { offset, body } = entry;
+      this.#source.collect(entry, addKey);
+      const at = body.byteOffset - bytes.byteOffset;
+      locations.push({
+        offset,
+        block: block.index,
+        at,
+        length: body.length,
+        checksum: crc32c(body),
+        schema: block.schema!,
+      });
+      if (pacer.isDue()) yield pacer.pause();
+    }
+    const schemas = new Set(this.extent.schemas);
+    if (entries.length > 0) schemas.add(block.schema!);
+    this.extent = { ...this.extent, last: block.index, lastId: block.id, to: block.head, schemas: [...schemas] };
+  }
+
+  find(key: number, found: (location: EntryLocation) => void): void {
+    this.#postings.find(key, (entry) => found(this.#locations[entry]!));
+  }
+
+  *finish(pacer: Pacer): Steps<Run> {
+    const pairs = yield* sortByKey(this.#postings.after(new Uint32Array(0)), pacer);
+    const writer = new PageWriter(this.extent.schemas);
+    for (let i = 0; i < pairs.length; i += 2) {
+      writer.add(pairs[i]!, this.#locations[pairs[i + 1]!]!);
+      if (pacer.isDue()) yield pacer.pause();
+    }
+    return finishRun(this.extent, 0, writer);
+  }
+}

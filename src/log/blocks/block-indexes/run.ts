@@ -1,0 +1,70 @@
+import { crc32c } from '../../../codecs/bytes/crc32c.js';
+import { ValueError } from '../../../codecs/bytes/value-error.js';
+import { postingsIn, type Directory, type PageWriter, type Posting } from './pages.js';
+
+/** The consecutive blocks that a run indexes. */
+export interface RunExtent {
+  /** The indexes of the first and the last block. */
+  readonly first: number;
+  readonly last: number;
+  /** The id of the last block. The run is valid as long as the log has that block. */
+  readonly lastId: string;
+  /** The offsets of the first and the last entry. */
+  readonly from: number;
+  readonly to: number;
+  /** The fingerprints of the schemas of the entries. */
+  readonly schemas: readonly string[];
+}
+
+/** An immutable part of an index: the postings of some blocks, sorted by key. */
+export interface Run extends RunExtent {
+  /** It follows from the content, so processes that build the same run store the same values. */
+  readonly name: string;
+  /** How often its postings were merged. */
+  readonly level: number;
+  readonly postings: number;
+  readonly directory: Directory;
+  /** Its pages until they are stored, and then the size of the values that they are stored in. */
+  pages: Uint8Array | { readonly chunkBytes: number };
+}
+
+/** The stored pages of some runs are gone or damaged. Usually, another process has merged them. */
+export class UnreadableRuns extends Error {
+  constructor(readonly runs: readonly Run[]) {
+    super(`the index runs ${runs.map(({ name }) => name).join(', ')} cannot be read`);
+  }
+}
+
+export function finishRun(extent: RunExtent, level: number, writer: PageWriter): Run {
+  const content = writer.finish();
+  // A checksum of pages that end with their own checksums would not depend on their content.
+  const { pages, directory } = content;
+  let checksum = 0;
+  for (let i = 2; i < directory.length; i += 3) checksum = crc32c(pages, directory[i]! - 4, directory[i], checksum);
+  return { ...extent, ...content, level, name: `${extent.first}-${extent.last}-${checksum}` };
+}
+
+/** The index of the last block of the run that a name begins with. */
+export function lastBlockOf(name: string): number {
+  return Number(name.split('-')[1]);
+}
+
+/** @throws `UnreadableRuns` */
+export function* postingsOf(run: Run, pages: Uint8Array): Generator<Posting, undefined> {
+  try {
+    yield* postingsIn(pages, run.schemas);
+  } catch (error) {
+    throw error instanceof ValueError ? new UnreadableRuns([run]) : error;
+  }
+}
+
+/** The runs that cover the blocks from an index on, as far as there is no gap. None lies within another. */
+export function coverFrom(first: number, runs: Iterable<Run>): readonly Run[] {
+  const cover: Run[] = [];
+  for (const run of [...runs].sort((a, b) => a.first - b.first || b.last - a.last)) {
+    const next = (cover.at(-1)?.last ?? first - 1) + 1;
+    if (run.first > next) break;
+    if (run.last >= next) cover.push(run);
+  }
+  return cover;
+}
