@@ -27,8 +27,14 @@ export function accountOf(n: number, length: number): string {
   return `account-${number}`;
 }
 
-export function openBank(log: FileLogOptions, options: Pick<OpenOptions<typeof tables>, 'keep'> = {}): Promise<Bank> {
-  return openStore({ ...options, tables, events, log: fileLog(log), mode: 'production' });
+export type BankOptions = Pick<OpenOptions<typeof tables>, 'keep' | 'retain'>;
+
+export function openBankOn(log: OpenOptions<typeof tables>['log'], options: BankOptions = {}): Promise<Bank> {
+  return openStore({ ...options, tables, events, log, mode: 'production' });
+}
+
+export function openBank(log: FileLogOptions, options?: BankOptions): Promise<Bank> {
+  return openBankOn(fileLog(log), options);
 }
 
 /** Commits the transactions from the head up to a number. */
@@ -46,6 +52,17 @@ export async function pay(bank: Bank, to: number, length: number, inFlight: numb
   await Promise.all(Array.from({ length: inFlight }, client));
 }
 
+/** The events that `pay` emits, as rows of a table. */
+export function* eventsOf(length: number) {
+  const heads = new Map<string, number>();
+  for (let n = 0; n < length; n++) {
+    const stream = accountOf(n, length);
+    const position = (heads.get(stream) ?? 0) + 1;
+    heads.set(stream, position);
+    yield { offset: n + 1, at: Date.now(), stream, position, type: 'Paid', data: { cents: 1 + (n % 1000) } };
+  }
+}
+
 export function openEvents(dir: string): Database {
   const database = new (requirePeer('better-sqlite3') as Sqlite['default'])(join(dir, 'events.db'));
   database.pragma('journal_mode=WAL');
@@ -60,14 +77,9 @@ export function writeEvents(dir: string, length: number): void {
     'create table events(offset integer primary key, at int, stream text, position int, type text, data text)',
   );
   const insert = database.prepare('insert into events values(?, ?, ?, ?, ?, ?)');
-  const heads = new Map<string, number>();
   database.exec('begin');
-  for (let n = 0; n < length; n++) {
-    const stream = accountOf(n, length);
-    const position = (heads.get(stream) ?? 0) + 1;
-    heads.set(stream, position);
-    insert.run(n + 1, Date.now(), stream, position, 'Paid', JSON.stringify({ cents: 1 + (n % 1000) }));
-  }
+  for (const { offset, at, stream, position, type, data } of eventsOf(length))
+    insert.run(offset, at, stream, position, type, JSON.stringify(data));
   database.exec('commit; create unique index byStream on events(stream, position)');
   database.close();
 }

@@ -1,6 +1,7 @@
 import type { Measured } from '../harness/measure.js';
 import { below } from './below.js';
 import { closing, compacting } from './history-removal.js';
+import { postgresCommits, postgresOpening, postgresReads, postgresWrite } from './postgres.js';
 import { storedCommands, storedCommits, storedOpening, storedReads, storedWrite } from './stored.js';
 import { head, opening, viewReads } from './window.js';
 
@@ -18,6 +19,10 @@ const PARTS: Readonly<Record<string, Part>> = {
   storedReads,
   storedCommands,
   storedCommits,
+  postgresWrite,
+  postgresOpening,
+  postgresReads,
+  postgresCommits,
 };
 
 const order = JSON.parse(process.argv[2]!) as { readonly part: string };

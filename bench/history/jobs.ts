@@ -30,3 +30,15 @@ export function storedJobs(lengths: readonly number[], times: number, hasSqlite:
     { ...base, part: 'storedCommits', rows: Math.min(50_000, ...lengths), rounds: 1 },
   ];
 }
+
+/** The jobs for logs in PostgreSQL of these lengths. */
+export function postgresJobs(lengths: readonly number[], times: number): readonly Job[] {
+  const each = (part: string, rounds: number): Job[] =>
+    lengths.map((rows) => ({ heap: 4096, times, part, rows, rounds }));
+  return [
+    ...each('postgresWrite', 1),
+    ...each('postgresOpening', times),
+    ...each('postgresReads', 1),
+    { heap: 4096, times, part: 'postgresCommits', rows: Math.min(50_000, ...lengths), rounds: 1 },
+  ];
+}

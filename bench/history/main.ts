@@ -1,10 +1,12 @@
 import { parseArgs } from 'node:util';
 
+import { withDatabase } from '../cluster/database.js';
 import { inFolder } from '../durable/folder.js';
 import { prepare } from '../durable/prepare.js';
 import { print } from '../harness/figures.js';
 import { RESULTS, run } from '../harness/launch.js';
-import { memoryJobs, storedJobs } from './jobs.js';
+import { memoryJobs, postgresJobs, storedJobs } from './jobs.js';
+import { POSTGRES } from './postgres.js';
 import { report } from './report.js';
 
 const USAGE = `npm run bench:history -- [options]
@@ -12,7 +14,7 @@ const USAGE = `npm run bench:history -- [options]
   --rounds 15          measurements per read; use at least 9
   --transactions 10000000  the length of the log in files
   --quick              a million transactions
-  --only a,b           some of head, views, opening, below, closing, compacting, stored
+  --only a,b           some of head, views, opening, below, closing, compacting, stored, postgres
   --smoke              small sizes: only checks that everything runs`;
 
 const text = { type: 'string' } as const;
@@ -34,11 +36,19 @@ if (values.help) {
   const total = Number(values.versions ?? (smoke ? 2000 : 1_000_000));
   const rounds = Number(values.rounds ?? (smoke ? 2 : 15));
   const jobs = memoryJobs(total, rounds);
-  const only = values.only?.split(',') ?? [...jobs.map(({ part }) => part), 'stored'];
+  const only = values.only?.split(',') ?? [...jobs.map(({ part }) => part), 'stored', 'postgres'];
   const length = Number(values.transactions ?? (values.quick ? 1_000_000 : 10_000_000));
   // A smoke run leaves out SQLite, which takes minutes to compile.
   const stored = only.includes('stored') ? storedJobs(smoke ? [10_000] : [100_000, length], rounds, !smoke) : [];
   const versions = prepare(smoke || stored.length === 0 ? [] : ['better-sqlite3']);
-  const selected = [...jobs.filter(({ part }) => only.includes(part)), ...stored];
-  await inFolder(RESULTS, () => print(run('history', selected, smoke, { versions }), report));
+  const postgres = only.includes('postgres') ? postgresJobs(smoke ? [10_000] : [100_000, 1_000_000], rounds) : [];
+  const selected = [...jobs.filter(({ part }) => only.includes(part)), ...stored, ...postgres];
+  const measure = () => inFolder(RESULTS, () => print(run('history', selected, smoke, { versions }), report));
+  if (postgres.length === 0) await measure();
+  else {
+    await withDatabase('postgres', false, ([url]) => {
+      process.env[POSTGRES] = url;
+      return measure();
+    });
+  }
 }

@@ -2,7 +2,7 @@ import type { Figures } from '../harness/figures.js';
 import type { Order } from '../harness/launch.js';
 import { count, digits, shownRatio, shownRounds, size, table } from '../harness/markdown.js';
 import { median, ratioOf } from '../peers/statistics.js';
-import { storedReport } from './stored-report.js';
+import { postgresReport, storedReport } from './stored-report.js';
 
 const READS: Readonly<Record<string, string>> = {
   get: 'get by primary key',
@@ -21,6 +21,7 @@ export function report(figures: Figures): string {
     ...figures.orders('below').map((order) => below(figures, order)),
     historyRemoval(figures),
     ...storedReport(figures),
+    ...postgresReport(figures),
   ];
   return parts.filter((part) => part !== '').join('\n\n');
 }

@@ -7,15 +7,7 @@ import { median, ratioOf } from '../peers/statistics.js';
 export function storedReport(figures: Figures): readonly string[] {
   const written = figures.orders('storedWrite');
   if (written.length === 0) return [];
-  const row = (name: string, part: string, show: (order: Order) => string): readonly string[] => [
-    name,
-    ...written.map(({ rows }) => {
-      const order = figures.orders(part).find((one) => one.rows === rows);
-      return order === undefined ? '' : show(order);
-    }),
-  ];
-  const ms = (name: string) => (order: Order) => digits(figures.median(order, name));
-  const bytes = (name: string) => (order: Order) => size(figures.median(order, name));
+  const { row, ms, bytes } = cellsOf(figures, written);
   const rate = (name: string) => (order: Order) => digits(order.rows / (figures.median(order, name) ?? NaN));
   const read = (name: string) => (order: Order) => beside(figures.series(order, name), figures.series(order, 'sqlite'));
   const rows = [
@@ -40,6 +32,46 @@ export function storedReport(figures: Figures): readonly string[] {
     table(['transactions', ...written.map(({ rows: length }) => count(length))], rows),
     ...figures.orders('storedCommits').map((order) => commits(figures, order)),
   ];
+}
+
+/** The same about a log in PostgreSQL. */
+export function postgresReport(figures: Figures): readonly string[] {
+  const written = figures.orders('postgresWrite');
+  if (written.length === 0) return [];
+  const { row, ms, bytes } = cellsOf(figures, written);
+  const read = (name: string) => (order: Order) => beside(figures.series(order, name), figures.series(order, 'plain'));
+  const rows = [
+    row('blocks, as PostgreSQL compresses them', 'postgresWrite', bytes('log')),
+    row('index', 'postgresWrite', bytes('indexes')),
+    row('the plain table with its indexes', 'postgresWrite', bytes('plain')),
+    row('opening and a first read, ms', 'postgresOpening', ms('open')),
+    row('first `asOfAsync` of a random offset, ms', 'postgresOpening', ms('asOf')),
+    row('the longest of these, ms', 'postgresOpening', (order) => digits(figures.max(order, 'asOf'))),
+    row('first stream after that, ms', 'postgresOpening', ms('stream')),
+    row('a stream of 100 events, ms, and relative to the table', 'postgresReads', read('stream')),
+    row('the same stream again', 'postgresReads', read('again')),
+    row('100 versions of a row, ms, and relative to the table', 'postgresReads', read('history')),
+  ];
+  return [
+    '**A log in PostgreSQL**: 10,000 accounts, each transaction a changed row and an event, 64 in flight. A plain ' +
+      'table on the same server has the events alone, indexed by stream and position:',
+    table(['transactions', ...written.map(({ rows: length }) => count(length))], rows),
+    ...figures.orders('postgresCommits').map((order) => commits(figures, order)),
+  ];
+}
+
+/** For a table with a column for each log that was written. */
+function cellsOf(figures: Figures, written: readonly Order[]) {
+  const row = (name: string, part: string, show: (order: Order) => string): readonly string[] => [
+    name,
+    ...written.map(({ rows }) => {
+      const order = figures.orders(part).find((one) => one.rows === rows);
+      return order === undefined ? '' : show(order);
+    }),
+  ];
+  const ms = (name: string) => (order: Order) => digits(figures.median(order, name));
+  const bytes = (name: string) => (order: Order) => size(figures.median(order, name));
+  return { row, ms, bytes };
 }
 
 /** A time, and its ratio to another with the 95 % interval. */

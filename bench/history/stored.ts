@@ -17,7 +17,7 @@ interface StoredOrder {
 
 const folderOf = ({ rows }: StoredOrder): string => join(process.env[FOLDER]!, `bank-${rows}`);
 
-async function timed(work: () => unknown): Promise<number> {
+export async function timed(work: () => unknown): Promise<number> {
   const begin = performance.now();
   await work();
   return performance.now() - begin;
@@ -49,11 +49,11 @@ export async function storedOpening(order: StoredOrder): Promise<Measured> {
 }
 
 /** The time of a read of each quiet account, in ms for one. */
-function timePerAccount(read: (account: string) => number): number {
+export async function timePerAccount(read: (account: string) => number | Promise<number>): Promise<number> {
   collectYoung();
   const begin = performance.now();
   for (let i = 0; i < QUIET_ACCOUNTS; i++)
-    if (read(`account-${i}`) !== QUIET_EVENTS) throw new Error(`account-${i} lacks events`);
+    if ((await read(`account-${i}`)) !== QUIET_EVENTS) throw new Error(`account-${i} lacks events`);
   return (performance.now() - begin) / QUIET_ACCOUNTS;
 }
 
@@ -68,10 +68,10 @@ export async function storedReads(order: StoredOrder): Promise<Measured> {
   const series = { stream: [] as number[], history: [] as number[], sqlite: [] as number[] };
   // The first round fills the page cache, and compiles the code.
   for (let round = -1; round < order.times; round++) {
-    series.stream[round] = timePerAccount((id) => [...bank.stream(id).read()].length);
-    series.history[round] = timePerAccount((id) => bank.history('accounts', id).length);
+    series.stream[round] = await timePerAccount((id) => [...bank.stream(id).read()].length);
+    series.history[round] = await timePerAccount((id) => bank.history('accounts', id).length);
     if (select !== undefined)
-      series.sqlite[round] = timePerAccount((id) => Array.from(select.iterate(id), parse).length);
+      series.sqlite[round] = await timePerAccount((id) => Array.from(select.iterate(id), parse).length);
   }
   const before = bytesInUse();
   const follow = await timed(() => followAll(bank));
@@ -99,6 +99,14 @@ export async function storedCommits(order: StoredOrder): Promise<Measured> {
   const { rows, times } = order;
   await using retaining = await openBank({ dir: `${folderOf(order)}-retaining` });
   await using bounded = await openBank({ dir: `${folderOf(order)}-bounded` }, { keep: { batches: 100_000 } });
+  return await commitInTurns({ retaining, bounded }, rows, times);
+}
+
+export async function commitInTurns(
+  { retaining, bounded }: Record<'retaining' | 'bounded', Bank>,
+  rows: number,
+  times: number,
+): Promise<Measured> {
   const series = { retaining: [] as number[], bounded: [] as number[] };
   for (let round = 0; round < times; round++) {
     // A turn is long enough for snapshots and saved indexes; what is left of them slows the other store down.
