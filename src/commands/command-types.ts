@@ -10,7 +10,7 @@ import type {
   TypeOf,
   WrittenOf,
 } from '../entries/index.js';
-import type { Caller, User } from '../protocol/caller.js';
+import type { Caller, TraceContext, User } from '../protocol/caller.js';
 import type { Refusal } from '../protocol/commands.js';
 
 /** The third argument of a command handler: the command's entry in the replicated log. */
@@ -24,6 +24,8 @@ export interface EntryInfo {
    * which would give a different time on each node.
    */
   readonly at: number;
+  /** The trace of the request, if the server has the option `trace`. Pass it on as the `meta` of a timer. */
+  readonly trace?: TraceContext;
 }
 
 /** The third argument of a handler defined with `forUser`. Outside a state machine, `index` and `term` are 0. */

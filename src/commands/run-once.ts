@@ -1,6 +1,6 @@
 import { MemoirError } from '../entries/index.js';
 import type { Meta, Transaction } from '../entries/index.js';
-import { sequenceId, type User } from '../protocol/caller.js';
+import { callInfo, sequenceId, type TraceContext, type User } from '../protocol/caller.js';
 import type { Refusal } from '../protocol/commands.js';
 import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../protocol/session-table-names.js';
 import { rejectionReason } from './rejection.js';
@@ -13,6 +13,7 @@ interface AnyCall {
   readonly retentionMs: number;
   /** The outcome to record instead of running the handler. */
   readonly refusal?: Refusal | undefined;
+  readonly trace?: TraceContext | undefined;
 }
 
 /** A command in the queue of a client. */
@@ -126,10 +127,16 @@ export function refusalAfter({ refusal }: Call, error: unknown): Refusal | undef
   return userMessage === undefined ? undefined : { code };
 }
 
+/** The third argument of the handler of a call. */
+export function infoOfCall(call: Call, at: number, index?: number, term?: number) {
+  const info = callInfo(call.user, idOfCall(call), at, index, term);
+  return call.trace === undefined ? info : { ...info, trace: { ...call.trace } };
+}
+
 /** A refusal has no `actor`: there is nothing in it that the user could undo. */
-export function metaOfCall(command: string, { user, refusal }: Call): Meta {
-  if (refusal === undefined) return { actor: String(user.id), command };
-  return { code: refusal.code, command, outcome: 'rejected' };
+export function metaOfCall(command: string, { user, refusal, trace }: Call): Meta {
+  if (refusal === undefined) return { actor: String(user.id), command, ...trace };
+  return { code: refusal.code, command, outcome: 'rejected', ...trace };
 }
 
 /** What a caller may learn of an error. Its message and fields may name rows that are hidden from the caller. */

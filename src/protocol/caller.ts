@@ -18,6 +18,9 @@ export interface Caller<U extends User = User> {
   readonly newId: () => string;
 }
 
+/** A place in a distributed trace, in the format of the headers of W3C Trace Context. It can be used as `meta`. */
+export type TraceContext = { readonly traceparent: string; readonly tracestate?: string };
+
 /** The id of a command in the queue of a client. */
 export function sequenceId(client: string, sequence: number): string {
   return `${client}:${sequence}`;

@@ -1,8 +1,9 @@
 import type { Commands } from '../commands/command-types.js';
 import type { Answer } from '../fsm/types.js';
 import type { EventSchemas, NoEvents, Tables } from '../entries/index.js';
-import type { User } from '../protocol/caller.js';
+import type { TraceContext, User } from '../protocol/caller.js';
 import type { AccessOptions } from './access/access-options.js';
+import type { RequestHead } from './http/exchange.js';
 import type { ServerLimits } from './limits.js';
 import type { Authenticate } from './login.js';
 
@@ -47,6 +48,12 @@ export interface ServeOptions<
   readonly propose?: Propose;
   /** Tells a process that cannot write where to forward commands. Cookies and other headers are forwarded too. */
   readonly forward?: Forward;
+  /**
+   * Records a W3C `traceparent` and `tracestate` in the `meta` of each command, and gives them to its handler as `trace`.
+   * `true` takes the headers of the request. A function returns the values instead, for example those of the active
+   * span. Invalid values are ignored. Default: false.
+   */
+  readonly trace?: boolean | ((request: RequestHead) => Partial<TraceContext> | undefined);
   /** Members to add to the generated `openapi.json`, such as `info`, `security` and `components.securitySchemes`. */
   readonly openApi?: Readonly<Record<string, unknown>>;
   /**
@@ -80,6 +87,7 @@ export const OPTION_NAMES: readonly string[] = [
   'commands',
   'propose',
   'forward',
+  'trace',
   'openApi',
   'access',
   'relations',

@@ -133,6 +133,8 @@ function checkOptions(options: unknown): AnyServeOptions {
   if (unknown !== undefined) throw invalidOption(unknown, `is not an option of serve: use ${OPTION_NAMES.join(', ')}`);
   for (const name of ['propose', 'forward', 'onError'] as const)
     if (!['function', 'undefined'].includes(typeof given[name])) throw invalidOption(name, 'must be a function');
+  if (!['function', 'boolean', 'undefined'].includes(typeof given.trace))
+    throw invalidOption('trace', 'must be true, false or a function');
   return given as AnyServeOptions;
 }
 

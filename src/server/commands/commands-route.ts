@@ -44,6 +44,7 @@ export function commandsRoute(served: object, parts: ServerParts, options: AnySe
   const settings: JobSettings = {
     commands: new Map([...undoCommands(), ...own].map((command) => [command.name, command])),
     retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
+    trace: options.trace,
     onError,
   };
   const runner = executor && { executor, bound: new OutcomeBound(parts, settings.retention.idMs, executor.now) };

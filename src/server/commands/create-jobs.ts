@@ -5,12 +5,13 @@ import type { Refusal, WireCommand } from '../../protocol/commands.js';
 import { digestOf, fromWire } from '../../protocol/wire-values.js';
 import { definitionsDiffer } from '../http/problems.js';
 import type { Limits } from '../limits.js';
-import type { CommandRetention } from '../options.js';
+import type { AnyServeOptions, CommandRetention } from '../options.js';
 import type { CommandRequest } from './command-request.js';
 import type { Job } from './executor.js';
 import type { Size } from './measure.js';
 import { commandPath, type CheckedRequest } from './read-request.js';
 import { findCommand, type ServedCommand } from './served-command.js';
+import { traceOf } from './trace-context.js';
 
 /** The check of a smaller input is slow only by accident, as during a garbage collection. */
 const MANY_VALUES = 1000;
@@ -18,6 +19,7 @@ const MANY_VALUES = 1000;
 export interface JobSettings {
   readonly commands: ReadonlyMap<string, ServedCommand>;
   readonly retention: CommandRetention;
+  readonly trace: AnyServeOptions['trace'];
   readonly onError: (error: unknown) => void;
 }
 
@@ -36,6 +38,7 @@ export function* createJobs(
   const { client, confirmed = 0 } = body;
   const { user, limits } = request.context;
   const retentionMs = client === undefined ? settings.retention.idMs : settings.retention.sessionMs;
+  const trace = traceOf(request.context.incoming, settings.trace, settings.onError);
   const jobs: Job[] = [];
   for (const [i, wire] of body.commands.entries()) {
     request.context.check();
@@ -53,8 +56,8 @@ export function* createJobs(
     const after = body.commands[i - 1]?.id;
     const call: Call =
       client === undefined
-        ? { user, retentionMs, refusal, id: wire.id!, digest: digestOf([wire.name, wire.input ?? null]), after }
-        : { user, retentionMs, refusal, client, sequence: wire.sequence!, confirmed };
+        ? { user, retentionMs, refusal, trace, id: wire.id!, digest: digestOf([wire.name, wire.input ?? null]), after }
+        : { user, retentionMs, refusal, trace, client, sequence: wire.sequence!, confirmed };
     jobs.push({ command, input, inputBytes: bytes, call, request });
     yield;
   }

@@ -1,8 +1,7 @@
 import { Rejection } from '../../commands/rejection.js';
-import { idOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../commands/run-once.js';
+import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../commands/run-once.js';
 import { MemoirError } from '../../entries/index.js';
 import type { ErrorCode, Meta, Tables, Transaction } from '../../entries/index.js';
-import { callInfo } from '../../protocol/caller.js';
 import { ProblemError } from '../http/problems.js';
 import type { Executed, Job } from './executor.js';
 
@@ -104,7 +103,7 @@ export class StoreExecutor {
 }
 
 function handlerWork({ command, input, call }: Job): Work {
-  return { run: (tx) => command.definition.handler(tx, input as never, callInfo(call.user, idOfCall(call), tx.at)) };
+  return { run: (tx) => command.definition.handler(tx, input as never, infoOfCall(call, tx.at)) };
 }
 
 /** The outcome stays open, and the client sends the command again. */
