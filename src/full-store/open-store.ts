@@ -1,4 +1,5 @@
 import { dropSnapshotsAfterHead } from '../features/snapshots/newest-snapshot.js';
+import { detached } from '../platform/async-context.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
 import { refuseStoredTables } from '../features/events/stored-definitions.js';
 import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
@@ -141,7 +142,8 @@ export async function openStore(
     throw invalid('options', `must be an object such as { tables, log }, got ${show(options)}`);
   const { readOnly = false } = options;
   if (typeof readOnly !== 'boolean') throw invalid('readOnly', `must be true or false, got ${show(readOnly)}`);
-  return options.readOnly === true ? await openToRead(options) : await openToWrite(options);
+  // The timers and connections of the store outlive the request that may be opening it.
+  return await detached(() => (options.readOnly === true ? openToRead(options) : openToWrite(options)));
 }
 
 async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): Promise<AnyStore<Tables, Events>> {

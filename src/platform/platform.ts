@@ -1,3 +1,4 @@
+import { detached } from './async-context.js';
 import { onAbort, type Abort } from './abort.js';
 
 /** The longest delay of a timer, in ms. Node fires one with a longer delay at once. */
@@ -23,6 +24,7 @@ export interface Platform {
   readonly wait: (ms: number, signal?: Abort) => Promise<void>;
   /**
    * Calls `act` with `target` after at most `TIMER_MS_MAX`. Keeps neither the process alive nor `target` in memory.
+   * `act` runs outside the caller's async context.
    *
    * @returns a function that cancels it
    */
@@ -164,10 +166,11 @@ async function idle(): Promise<void> {
 
 function after<A extends object>(ms: number, target: A, act: (target: A) => void): () => void {
   const weak = new WeakRef(target);
-  return unreferencedTimer(ms, () => {
+  const fire = (): void => {
     const found = weak.deref();
     if (found !== undefined) act(found);
-  });
+  };
+  return detached(() => unreferencedTimer(ms, fire));
 }
 
 function unreferencedTimer(ms: number, act: () => void): () => void {

@@ -1,6 +1,9 @@
+import { detached } from './async-context.js';
+
 /** Runs asynchronous tasks one at a time, in order. */
 export class SerialQueue {
-  #last: Promise<unknown> = Promise.resolve();
+  /** Detached, because a promise keeps the async context in which it was created alive (up to Node 22). */
+  #last: Promise<unknown> = detached(() => Promise.resolve());
   #waiting = 0;
 
   /** The number of tasks that are running or waiting. */
@@ -12,7 +15,7 @@ export class SerialQueue {
   async run<A>(work: () => Promise<A>): Promise<A> {
     this.#waiting++;
     const done = this.#last.then(work).finally(() => this.#waiting--);
-    this.#last = done.catch(() => undefined);
+    this.#last = detached(() => done.catch(() => undefined));
     return done;
   }
 

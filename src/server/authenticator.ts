@@ -42,7 +42,7 @@ export class Authenticator {
   }
 
   /**
-   * Authenticates a stream at intervals, and ends it unless the same user is found. Each stream has its own timer, so
+   * Authenticates a stream at intervals, and ends it unless the same user is found. Each stream has its own promise, so
    * `authenticate` runs in the `AsyncLocalStorage` of its request, where a framework may keep the cookies.
    */
   watch(context: RequestContext): void {
@@ -54,11 +54,14 @@ export class Authenticator {
       if (login.user.id !== context.user.id || !equalPlain(snapshotOf(login.user), user))
         throw loginEnded('the user of the login has changed: connect again');
       context.expireAt(login.expires);
-      cancel = schedule();
+      schedule();
     };
-    const schedule = () =>
-      startBackgroundTimer(spread(this.#intervalMs), () => void check().catch((error) => context.abort(error)));
-    let cancel = schedule();
+    let cancel: () => void;
+    const schedule = (): void => {
+      const due = new Promise<void>((resolve) => (cancel = startBackgroundTimer(spread(this.#intervalMs), resolve)));
+      due.then(check).catch((error: unknown) => context.abort(error));
+    };
+    schedule();
     context.onAbort(() => cancel());
   }
 

@@ -1,4 +1,5 @@
 import type { AnyBatch } from '../../log/batch.js';
+import { detached } from '../../platform/async-context.js';
 import { MemoirError } from '../../platform/errors.js';
 import { slicedPacer } from '../../platform/pacer.js';
 import { platform } from '../../platform/platform.js';
@@ -75,7 +76,7 @@ export class EffectCatchUp {
 
   /** Begins in another turn of the event loop, if there is something to do. */
   wake(): void {
-    if (!this.#isRunning && this.#isDue()) void this.#run();
+    if (!this.#isRunning && this.#isDue()) void detached(() => this.#run());
   }
 
   stop(): void {

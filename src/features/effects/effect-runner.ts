@@ -1,4 +1,5 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
+import { detached } from '../../platform/async-context.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
@@ -89,12 +90,12 @@ export class EffectRunner {
   /** Tells all handlers to stop, and ends the waits. */
   stop(): void {
     this.#retries.end();
-    for (const { stopping } of this.#runs) stopping.abort();
+    for (const { stopping } of this.#runs) detached(() => stopping.abort());
   }
 
   /** Tells handlers to stop whose deliveries have lost erased values. They are called again without these. */
   stopErased(keys: ReadonlySet<unknown>): void {
-    for (const { key, stopping } of this.#runs) if (keys.has(key)) stopping.abort();
+    for (const { key, stopping } of this.#runs) if (keys.has(key)) detached(() => stopping.abort());
   }
 
   get #queue(): DeliveryQueue {
@@ -125,7 +126,7 @@ export class EffectRunner {
       const { key } = delivery;
       const run: Run = { key, delivery, stopping: new AbortController(), ended: Promise.resolve() };
       this.#runs.add(run);
-      run.ended = this.#run(run);
+      run.ended = detached(() => this.#run(run));
     }
   }
 

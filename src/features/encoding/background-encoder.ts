@@ -1,3 +1,4 @@
+import { detached } from '../../platform/async-context.js';
 import { backgroundTurn } from '../../platform/time-slices.js';
 import type { Listener } from '../../log/memory/feed.js';
 import type { EncodedLog } from './encoded-log.js';
@@ -29,7 +30,7 @@ export class BackgroundEncoder implements Listener {
   deliver(): void {
     if (this.#isRunning || !this.#parts.log.hasUnencoded) return;
     this.#isRunning = true;
-    void this.#run();
+    void detached(() => this.#run());
   }
 
   reset(): void {

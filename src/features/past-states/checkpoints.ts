@@ -7,6 +7,7 @@ import { decodeSnapshot, readSnapshotHeader, type SnapshotSink } from '../../log
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import type { Log } from '../../log/log.js';
 import type { Listener } from '../../log/memory/feed.js';
+import { detached } from '../../platform/async-context.js';
 import type { Scheduler } from '../../platform/time-slices.js';
 import { PinnedView } from '../../projections/views/view.js';
 import { Snapshot } from '../snapshots/snapshot.js';
@@ -71,7 +72,7 @@ export class Checkpoints implements Listener {
     this.trim();
     if (this.#isRunning || this.#parts.retention.checkpointDue === undefined) return;
     this.#isRunning = true;
-    void this.#run();
+    void detached(() => this.#run());
   }
 
   /** Drops checkpoints whose next batch has been removed, since nothing can be replayed from them. */

@@ -1,5 +1,6 @@
 import type { NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
+import { detached } from '../../platform/async-context.js';
 import type { Abort } from '../../platform/abort.js';
 import { checkOptions, type MemoirError } from '../../platform/errors.js';
 import { createBatch, type AnyBatch, type AnyChange } from '../../log/batch.js';
@@ -90,7 +91,7 @@ export class ProjectionFollower<S extends Tables>
     this.#erasures = new FollowerErasures({ source, older: start.older, parts, definition: () => this.#definition });
     const { name } = this.#definition;
     this.#leave = [source.feed.add(this), source.subscribers.add('project', name, () => this.head)];
-    void this.#follow();
+    void detached(() => this.#follow());
   }
 
   get lag(): number {

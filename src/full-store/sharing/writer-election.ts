@@ -3,6 +3,7 @@ import { BehaviorSubject, type Observable } from 'rxjs';
 import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import type { SharedLogPlan } from '../../log/blocks/shared-log.js';
+import { detached } from '../../platform/async-context.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { WriterInfo } from '../types/shared-store.js';
@@ -63,7 +64,7 @@ export class WriterElection {
   async close(): Promise<void> {
     this.#closed.abort();
     await this.#running;
-    this.#changes.complete();
+    detached(() => this.#changes.complete());
   }
 
   /** @throws `LogRefused` if another process writes */
@@ -87,7 +88,7 @@ export class WriterElection {
     else if (!this.#isPrepared) this.#preparing ??= this.#prepare();
     const next: WriterInfo = { role: this.#isPrepared ? 'writer' : 'reader', address: log.newest?.address };
     const { role, address } = this.current;
-    if (role !== next.role || address !== next.address) this.#changes.next(next);
+    if (role !== next.role || address !== next.address) detached(() => this.#changes.next(next));
   }
 
   async #prepare(): Promise<void> {

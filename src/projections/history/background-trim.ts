@@ -1,3 +1,4 @@
+import { detached } from '../../platform/async-context.js';
 import { backgroundTurn } from '../../platform/time-slices.js';
 import type { Retention } from './retention.js';
 
@@ -24,7 +25,7 @@ export class BackgroundTrim {
   start(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
-    void this.#run();
+    void detached(() => this.#run());
   }
 
   async #run(): Promise<void> {

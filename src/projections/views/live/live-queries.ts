@@ -1,5 +1,6 @@
 import type { Observable } from 'rxjs';
 
+import { detached } from '../../../platform/async-context.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { isPlainObject } from '../../../codecs/values/plain-data.js';
@@ -153,7 +154,7 @@ export class LiveQueries implements Listener {
     for (const live of Array.from(this.#queries)) {
       if (!live.ranges.some(({ tree }) => tree === dropped)) continue;
       this.#unwatch(live);
-      this.#run(live);
+      detached(() => this.#run(live));
     }
   }
 

@@ -1,0 +1,55 @@
+// Work that serves many callers would inherit the `AsyncLocalStorage` context of the one that happens to start it, and
+// keep that context alive. Such work starts through `detached`. See docs/adr/047-async-context.md.
+
+/** Of `node:async_hooks`. It captures the context in which it is created. */
+interface AsyncResource {
+  runInAsyncScope<A>(work: () => A): A;
+}
+
+interface Host {
+  readonly process?: {
+    getBuiltinModule?(name: string): { readonly AsyncResource?: new (type: string) => AsyncResource } | undefined;
+  };
+}
+
+/**
+ * The symbols under which Node keeps the context in a resource: up to version 22, and from 24 on. See
+ * lib/async_hooks.js and lib/internal/async_local_storage in its source.
+ */
+const CONTEXT_KEYS: readonly unknown[] = ['kResourceStore', 'context_frame'];
+
+const createEmptyScope = emptyScopes();
+
+/**
+ * Runs `work`, and all that it starts, outside the caller's `AsyncLocalStorage` context. In a browser, just runs it.
+ *
+ * @example
+ * ```ts
+ * import { AsyncLocalStorage } from 'node:async_hooks';
+ * import { detached } from 'memoir/internal';
+ *
+ * const user = new AsyncLocalStorage<string>();
+ * console.log(user.run('ann', () => detached(() => user.getStore()))); // undefined
+ * ```
+ */
+export function detached<A>(work: () => A): A {
+  return createEmptyScope === undefined ? work() : createEmptyScope().runInAsyncScope(work);
+}
+
+/** Returns a function that creates a resource without a context; undefined if the runtime has no such resources. */
+function emptyScopes(): (() => AsyncResource) | undefined {
+  try {
+    const Resource = (globalThis as Host).process?.getBuiltinModule?.('node:async_hooks')?.AsyncResource;
+    if (Resource === undefined) return undefined;
+    const create = (): AsyncResource => new Resource('memoir');
+    const root = create();
+    // This module may be loaded during a request, and Node has no public way to leave all contexts.
+    for (const key of Object.getOwnPropertySymbols(root))
+      if (CONTEXT_KEYS.includes(key.description)) Reflect.set(root, key, undefined);
+    // Work never runs in `root` itself: up to Node 22, `run` and `enterWith` write to the current resource.
+    return () => root.runInAsyncScope(create);
+  } catch {
+    // Edge runtimes have stubs of Node's functions, which throw.
+    return undefined;
+  }
+}
