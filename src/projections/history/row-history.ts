@@ -2,7 +2,7 @@ import { equalPlain } from '../../codecs/values/equality.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import { offsetsIn, type OffsetRange } from '../../log/archive.js';
-import { kindOf, type AnyBatch, type ChangeKind, type Meta } from '../../log/batch.js';
+import { kindOf, type AnyBatch, type AnyChange, type ChangeKind, type Meta } from '../../log/batch.js';
 import type { Log } from '../../log/log.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import type { Pacer } from '../../platform/pacer.js';
@@ -45,9 +45,7 @@ export function* historyOf(
   const older: AnyRowChange[] = [];
   for (const offset of indexed?.offsets ?? offsetsIn(range)) {
     const batch = yield* batches.at(offset);
-    const change = batch.changes.find(
-      (one) => one.table === table.name && compareKeys(table.toPrimaryKey(one.key), key) === 0,
-    );
+    const change = changeIn(batch, table, key);
     if (change !== undefined) older.push(changeOf(batch, change.before, change.after));
   }
   return older.concat(newer.filter(({ offset }) => offset <= to));
@@ -70,11 +68,16 @@ function changesInRows(table: TableState, key: Key, log: Log, { versions }: Rete
   }
   const changes: AnyRowChange[] = [];
   for (const [offset, row] of byOffset) {
-    if (equalPlain(before, row)) continue;
+    // An erasure leaves changes whose rows are equal.
+    if (equalPlain(before, row) && changeIn(log.at(offset), table, key) === undefined) continue;
     changes.push(changeOf(log.at(offset), before, row));
     before = row;
   }
   return changes;
+}
+
+function changeIn({ changes }: AnyBatch, table: TableState, key: Key): AnyChange | undefined {
+  return changes.find((one) => one.table === table.name && compareKeys(table.toPrimaryKey(one.key), key) === 0);
 }
 
 function changeOf({ offset, at, id, meta }: AnyBatch, before: Row | undefined, after: Row | undefined): AnyRowChange {
