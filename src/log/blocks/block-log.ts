@@ -11,6 +11,7 @@ import { BlockReader } from './block-reader.js';
 import { BlockRewrite } from './block-rewrite.js';
 import type { BlockStore } from './block-store.js';
 import { ANY_PROCESS, HEADER_BYTES_MAX, isMarker, LogMoved, type Block } from './block.js';
+import { copiedError, copyChanges } from './log-copy.js';
 import { Warnings } from './warnings.js';
 
 /** The value with the newest request for a turn. */
@@ -72,10 +73,10 @@ export class BlockLog extends BlockReader implements ByteLog {
       this.positions = new BlockPositions(store, () => this.newest?.generation);
   }
 
-  /** Reports a failure of background work that is repeated, once for each cause. */
+  /** Reports a failure of background work that is repeated, once for each cause. Closing interrupts such work. */
   readonly report = (error: unknown): void => {
     if (!(error instanceof MemoirError)) this.#member.onError(error);
-    else if (error.code !== 'StoreClosed') this.#warnings.add(error);
+    else if (error.code !== 'StoreClosed' && !this.#isClosed) this.#warnings.add(error);
   };
 
   /** The process that may append entries; `ANY_PROCESS`, or empty if there is none. */
@@ -105,7 +106,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     return this.#appender.lastFailure;
   }
 
-  /** Moves to the newest block. Renews the lineage if the log has lost the present one, or is on another timeline. */
+  /** Moves to the newest block. Renews the lineage if the log has lost its end, has another timeline or is a copy. */
   override async refresh(): Promise<void> {
     const known = this.newest;
     for (;;) {
@@ -135,15 +136,16 @@ export class BlockLog extends BlockReader implements ByteLog {
       if (newest !== undefined && newest.index >= index) isKept ??= !(await isLost(this.#store, known!));
       // With a higher epoch, another process has renewed it.
       const isIntact = isKept === true || this.epoch > epoch;
-      if (isIntact && (newest?.timeline === undefined || timeline === undefined || newest.timeline === timeline))
-        return;
+      const isOnTimeline = newest?.timeline === undefined || timeline === undefined || newest.timeline === timeline;
+      const copy = newest && copyChanges(this.#store, newest, timeline);
+      if (isIntact && isOnTimeline && copy === undefined) return;
       const before = (known ?? newest)!;
       const lineage = lineageAfterCrash((newest ?? before).lineage, platform.lineage());
-      const changes = { lineage, timeline, epoch: Math.max(epoch, this.epoch) + 1 };
+      const changes = { lineage, timeline, epoch: Math.max(epoch, this.epoch) + 1, ...copy };
       const { block, isOwn } = await this.#appender.append(newest, changes);
       this.moveTo(block);
       if (!isOwn) continue;
-      this.warning = renewedError(before.head, block);
+      this.warning = copy === undefined ? renewedError(before.head, block) : copiedError(before.head, block);
       return this.shelf.deleteOrphans();
     }
   }
@@ -207,7 +209,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     const address = writer === ANY_PROCESS ? undefined : this.#member.address;
     await this.#put({ writer, address, ...(schema && { schema: schema.fingerprint }) });
     // It does no harm if it stays.
-    if (previous !== writer) void this.endHeartbeat(previous).catch(this.report);
+    if (previous !== writer && previous !== '') void this.endHeartbeat(previous).catch(this.report);
   }
 
   /**
@@ -334,7 +336,8 @@ export class BlockLog extends BlockReader implements ByteLog {
       if (this.isOutdated) throw new LogMoved(newest!.index + 1);
       try {
         const timeline = newest?.timeline ?? this.#timeline;
-        const { block, isOwn } = await this.#appender.append(newest, { ...changes, timeline }, send);
+        const copy = newest === undefined ? copyChanges(this.#store, newest, timeline) : undefined;
+        const { block, isOwn } = await this.#appender.append(newest, { ...copy, ...changes, timeline }, send);
         if (!isOwn && !isMarker(block, newest)) throw new LogMoved(block.index);
         this.accept(block);
         if (isOwn) return;

@@ -49,6 +49,15 @@ export interface BlockStore {
    */
   timeline?(): Promise<string>;
 
+  /** Whether a change of the `timeline` means a copy, whose effects wait, rather than a failover. Default: false. */
+  isCopy?(before: string, after: string): boolean;
+
+  /**
+   * A short text that identifies the database, if the program says that it is a copy. The log records the text, and
+   * becomes a copy unless it has recorded the same one before.
+   */
+  readonly declaredCopy?: string | undefined;
+
   /** The index of the first and the last block; `{ first: 1, last: 0 }` if there are none. */
   range(): Promise<BlockRange>;
 

@@ -33,6 +33,8 @@ export interface BlockHeader {
   readonly previous?: { readonly index: number; readonly id: string } | undefined;
   /** The `timeline` of the block store, if it has one. */
   readonly timeline?: string | undefined;
+  /** The `declaredCopy` of the block store for which the log has become a copy. */
+  readonly declaredCopy?: string | undefined;
   /** How often the lineage was renewed because the database had lost the end of the log, or may have. */
   readonly epoch?: number;
   /** The number of erasures before it, or of the one that has written it. */

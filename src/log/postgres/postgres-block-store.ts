@@ -8,6 +8,7 @@ import { AppendListener } from './append-listener.js';
 import { BlockPoller } from './block-poller.js';
 import { BLOCKS_AT_ONCE, LogStatements, type BlockPage, type LogPlace } from './log-statements.js';
 import { PostgresClient, type PostgresCall } from './postgres-client.js';
+import { readCopyRules, type CopyRules } from './postgres-copies.js';
 import { isStandby, isTransient, postgresError } from './postgres-errors.js';
 import type { PostgresOptions } from './postgres-options.js';
 import { beginExclusive, digestOf, openTables, readDurability } from './postgres-tables.js';
@@ -22,6 +23,8 @@ export class PostgresBlockStore implements BlockStore {
   readonly isLinearizable = true;
   readonly history = 'all';
   readonly notReached: readonly string[];
+  readonly isCopy: CopyRules['isCopy'];
+  readonly declaredCopy: string | undefined;
   readonly #client: PostgresClient;
   readonly #place: LogPlace;
   /** Each statement of these is repeated by itself. */
@@ -30,7 +33,9 @@ export class PostgresBlockStore implements BlockStore {
   readonly #pollers = new Set<BlockPoller>();
   readonly #warnings = new Warnings();
 
-  private constructor(client: PostgresClient, place: LogPlace, durability: LogCaps['durability']) {
+  private constructor(client: PostgresClient, place: LogPlace, durability: LogCaps['durability'], copies: CopyRules) {
+    this.isCopy = copies.isCopy;
+    this.declaredCopy = copies.declaredCopy;
     this.durability = durability;
     this.notReached = [
       `dead rows and statistics of ${place.blocks} and ${place.values}, until VACUUM (FULL, ANALYZE) rewrites them`,
@@ -55,8 +60,9 @@ export class PostgresBlockStore implements BlockStore {
       const tables = await openTables(client, options.schema);
       const { name } = options;
       const place = { ...tables, name, channel: `memoir_${digestOf(tables.blocks, name)}`, sender: platform.lineage() };
+      const copies = await readCopyRules(client, options.isCopy);
       client.waitsForPrimary = true;
-      return new PostgresBlockStore(client, place, durability);
+      return new PostgresBlockStore(client, place, durability, copies);
     } catch (error) {
       await client.close();
       throw error;

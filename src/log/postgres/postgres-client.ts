@@ -38,6 +38,17 @@ const CLOSING_MS = 1000;
 /** A program may have set parsers of its own for all queries. */
 const AS_TEXT = { getTypeParser: () => (text: string) => text } as pg.CustomTypesConfig;
 
+/** With `binary: true`, `Client.query` of pg overrides the format of each statement before it returns. */
+function queryAsText(client: pg.PoolClient & { binary?: unknown }, text: string, values: readonly unknown[]) {
+  const { binary } = client;
+  client.binary = false;
+  try {
+    return client.query({ text, values: [...values], rowMode: 'array', types: AS_TEXT });
+  } finally {
+    client.binary = binary;
+  }
+}
+
 /** The statement that is under way, or the next one, finds out that the connection is lost. */
 function ignoreLostConnection(): void {}
 
@@ -135,7 +146,7 @@ export class PostgresClient {
   async #attempt<A>(work: (query: Query) => Promise<A>, limitMs: number, call: PostgresCall): Promise<A> {
     const client = await this.#connect(limitMs);
     const query: Query = async (text, values = []) => {
-      const answer = client.query({ text, values: [...values], rowMode: 'array', types: AS_TEXT });
+      const answer = queryAsText(client, text, values);
       // Several statements have a result each.
       return [await this.#within(limitMs, 'answer', answer)].flat().at(-1)!.rows;
     };

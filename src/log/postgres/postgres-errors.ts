@@ -20,6 +20,7 @@ const LOST = /Connection terminated|connection error|timeout/i;
 
 const STANDBY_ADVICE = 'the server is a hot standby, or read-only: connect to the primary';
 const PASSWORD_ADVICE = 'check the user and the password';
+const FILE_ADVICE = 'check the files that sslrootcert, sslcert and sslkey name';
 
 const ADVICE: Readonly<Record<string, string>> = {
   '25006': STANDBY_ADVICE,
@@ -57,9 +58,21 @@ export function isStandby(error: unknown): boolean {
   return STANDBY.includes(codeOf(error));
 }
 
+/**
+ * pg-connection-string reads the certificates of a URL for each connection. The socket of a server that is restarting
+ * is missing with the same code, but in `connect`.
+ */
+function isUnreadableFile(error: unknown): boolean {
+  const { syscall } = (error ?? {}) as { readonly syscall?: unknown };
+  const code = codeOf(error);
+  // A shortage of file descriptors may pass.
+  return code === 'EISDIR' || (syscall === 'open' && code !== 'EMFILE' && code !== 'ENFILE');
+}
+
 /** Whether another attempt may succeed although nobody changes a setting. */
 export function isTransient(error: unknown): boolean {
   if (error instanceof NoAnswer) return true;
+  if (isUnreadableFile(error)) return false;
   if (isServerError(error)) return TRANSIENT.test(codeOf(error)) && !POOLER_REFUSAL.test(messageOf(error));
   // Errors of sockets and of name lookups, as opposed to those of TLS and of URLs.
   return /^E(?:[A-Z]+|AI_[A-Z]+)$/.test(codeOf(error)) || LOST.test(messageOf(error));
@@ -74,6 +87,7 @@ export function postgresError(cause: unknown, isUncertain: boolean): MemoirError
     return new MemoirError('OptionInvalid', message, { path: 'connectionString' });
   }
   const said = isServerError(cause) ? `${messageOf(cause)} (SQLSTATE ${code})` : messageOf(cause);
-  const message = [`PostgreSQL: ${said}`, ADVICE[code]].filter(Boolean).join('; ');
+  const advice = isUnreadableFile(cause) ? FILE_ADVICE : ADVICE[code];
+  const message = [`PostgreSQL: ${said}`, advice].filter(Boolean).join('; ');
   return new MemoirError(isUncertain ? 'OutcomeUnknown' : 'LogRefused', message, { cause });
 }

@@ -19,11 +19,17 @@ export interface PostgresOptions {
   readonly schema?: string | undefined;
   /** The name of the log: any text of at most 200 characters. All logs of a schema share its tables. */
   readonly name: string;
+  /**
+   * Whether this database is a copy of another one. In a copy, effects wait for `store.effects.resume`. Pass `true` for
+   * staging, since not every copy can be detected, and `false` after `pg_upgrade` or a move, which look like one.
+   * Default: a restored dump is a copy, and a promoted standby is not.
+   */
+  readonly isCopy?: boolean | undefined;
   /** How long a failed database call is retried, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number;
 }
 
-export const POSTGRES_OPTIONS = ['connectionString', 'pool', 'schema'];
+export const POSTGRES_OPTIONS = ['connectionString', 'pool', 'schema', 'isCopy'];
 
 /** A name is part of every key, and an entry of a B-tree index has at most 2,704 bytes. */
 const NAME_LENGTH_MAX = 200;
@@ -32,13 +38,15 @@ const NAME_LENGTH_MAX = 200;
 const IDENTIFIER_BYTES_MAX = 63;
 
 /** @throws `OptionInvalid` */
-export function checkPostgresOptions({ connectionString, pool, schema, name }: PostgresOptions): void {
+export function checkPostgresOptions({ connectionString, pool, schema, name, isCopy }: PostgresOptions): void {
   if ((connectionString === undefined) === (pool === undefined))
     throw invalid('connectionString', `or pool must be given, got ${pool === undefined ? 'neither' : 'both'}`);
   // Neither value is shown: it may have a password.
   if (connectionString !== undefined && !isConnectionString(connectionString))
     throw invalid('connectionString', 'must be a URL such as postgres://user:password@host/database');
   if (pool !== undefined && !isPool(pool)) throw invalid('pool', 'must be a Pool of the package pg');
+  if (isCopy !== undefined && typeof isCopy !== 'boolean')
+    throw invalid('isCopy', `must be true or false, got ${show(isCopy)}`);
   if (!isText(name) || name.length > NAME_LENGTH_MAX)
     throw invalid('name', `must be a text of 1 to ${NAME_LENGTH_MAX} characters, got ${show(name)}`);
   if (schema !== undefined && (!isText(schema) || new TextEncoder().encode(schema).length > IDENTIFIER_BYTES_MAX))

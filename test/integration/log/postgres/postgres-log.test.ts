@@ -95,6 +95,11 @@ describe('an error names', () => {
     expect(inspect(error)).not.toContain('escaped');
   });
 
+  it.each(['missing.pem', '.'])('a certificate file that cannot be read, at once: %s', async (file) => {
+    const connectionString = `${server.url}?sslmode=verify-full&sslrootcert=${join(server.dir, file)}`;
+    await expect(open('log', { connectionString, timeoutMs: 3_600_000 })).rejects.toMatchObject(refusal(/sslrootcert/));
+  });
+
   it('a full disk, after which the store goes on', async () => {
     const { add, ids } = await open('log', { schema: 'no_space' });
     // Large blocks go to a file that is still empty. Every write to /dev/full fails with ENOSPC.
@@ -147,6 +152,36 @@ it('survives a session that the server ends as soon as it has begun', async () =
   const { store, add, errors } = await open('ended at once', { connectionString: undefined, pool });
   expect([(await add('a')).offset, unheard, errors]).toEqual([1, [], []]);
   await store.close();
+});
+
+it('works with a pool in binary mode, which stays in that mode', async () => {
+  const pool = new pg.Pool({ connectionString: server.url, max: 1, binary: true } as pg.PoolConfig);
+  onTestFinished(() => pool.end());
+  const options = { connectionString: undefined, pool };
+  await (await open('binary', options)).add('a');
+  expect((await open('binary', options)).ids()).toEqual(['a']);
+  expect((await pool.query('select $1::int', [1])).fields[0]!.format).toBe('binary');
+});
+
+it('reports nothing when closing interrupts the removal of a heartbeat', async () => {
+  const options = { schema: 'closing', connectionString: server.url, name: 'log' };
+  const former = await postgresLog(options).join();
+  await former.claim();
+  await former.sendHeartbeat();
+  onTestFinished(() => former.close());
+  await sql(
+    server.url,
+    `create function closing.stall() returns trigger language plpgsql as 'begin perform pg_sleep(2); return null; end';
+    create constraint trigger stall after delete on closing.memoir_values initially deferred
+      for each row execute function closing.stall()`,
+  );
+  const errors: unknown[] = [];
+  const log = await postgresLog(options).join((error) => errors.push(error));
+  await log.claim();
+  await server.until("exists (select from pg_stat_activity where wait_event = 'PgSleep')");
+  await log.close();
+  await sql(server.url, "select pg_terminate_backend(pid) from pg_stat_activity where wait_event = 'PgSleep'");
+  expect(errors).toEqual([]);
 });
 
 it('leaves the pool of the program open, and no connection of its own', async () => {
