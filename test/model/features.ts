@@ -32,6 +32,7 @@ import { standardSchemas } from './features/standard-schemas.js';
 import { streamsAsState } from './features/streams-as-state.js';
 import { stuckRows } from './features/stuck-rows.js';
 import { syncedClients } from './features/synced-clients.js';
+import { timers } from './features/timers.js';
 import { undo } from './features/undo.js';
 
 /** All features that programs draw from. The first one is always on. */
@@ -55,6 +56,7 @@ export const features = [
   rebuilds,
   followingProjections,
   effects,
+  timers,
   liveQueries,
   liveDeltas,
   syncedClients,

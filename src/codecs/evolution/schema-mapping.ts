@@ -53,7 +53,7 @@ export class SchemaMapping {
   /** The table that has the rows of a stored one now. */
   tableOf(stored: string): CurrentTableSchema | undefined {
     if (stored === TIMERS_TABLE && this.written.tables.some(isTimersTable))
-      return this.today.tables.find(isTimersTable);
+      return this.today.tables.find(({ name }) => name === TIMERS_TABLE);
     return this.#defined.get(this.identityOf('tables', stored)) as CurrentTableSchema | undefined;
   }
 
@@ -90,7 +90,8 @@ export class SchemaMapping {
   spareName(kind: Kind, id: string): string {
     const own = findIdentity(this.history[kind], id);
     const isTaken = id === nameOfId(id) && this.history[kind].some((other) => other !== own && hasName(other, id));
-    return isTaken ? numberedId(id, 1) : id;
+    const isOfTimers = kind === 'tables' && id === TIMERS_TABLE && this.today.tables.some(isTimersTable);
+    return isTaken || isOfTimers ? numberedId(id, 1) : id;
   }
 
   asWritten(stored: RowSchema | TableSchema): PlacedDefinition {

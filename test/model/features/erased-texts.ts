@@ -79,7 +79,7 @@ export function scrubTexts(model: Model, { all, certain, ofOthers, spared }: Old
 /** No file has one of the texts, unless the model still has it somewhere. */
 export function expectNotInFiles({ entries }: Model, dir: string, texts: readonly string[]): void {
   const known = JSON.stringify(
-    entries.map(({ state, events, meta, outcome }) => [state, events, meta, outcome]),
+    entries.map(({ state, events, meta, outcome, timers }) => [state, events, meta, outcome, timers]),
   ).toLowerCase();
   const gone = texts.filter((text) => !known.includes(text.toLowerCase()));
   for (const name of readdirSync(dir)) {

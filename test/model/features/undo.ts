@@ -32,6 +32,20 @@ function revert(draft: Draft, offset: number): void {
     }
 }
 
+/** Gives the timers that a batch has changed their old values, unless it has fired one. */
+function revertTimers(draft: Draft, offset: number): void {
+  const { timers: after, meta } = draft.model.entries[offset]!;
+  if (meta?.['timer'] !== undefined) return;
+  const { timers: before } = draft.model.entries[offset - 1]!;
+  for (const key of Object.keys({ ...before, ...after })) {
+    if (before[key]?.order === after[key]?.order) continue;
+    const present = draft.timers[key];
+    if (present?.order !== after[key]?.order || present?.isParked !== after[key]?.isParked)
+      throw new Refusal('Conflict');
+    draft.setTimer(key, before[key]);
+  }
+}
+
 /** True if a row is missing, and would have expired by now, or has expired since an offset, alone or with another. */
 function hasExpired({ model, found, at }: Draft, since: number, table: string, key: string): boolean {
   const until = model.stateAt(since)[table]?.[key]?.['until'] ?? Infinity;
@@ -65,6 +79,7 @@ export const undo = feature({
     function expectUndone(outcome: Outcome<Committed>, now: number, offset: number, meta: Row): void {
       const body = (draft: Draft): void => {
         if (offset < world.oldestCertain()) draft.mayFailWith.push('OffsetCompacted');
+        revertTimers(draft, offset);
         revert(draft, offset);
       };
       transactions.expectCommit(outcome, { now, body, meta: { ...meta, undoes: offset } });

@@ -29,6 +29,7 @@ export interface Deployment {
   transact(body: (tx: Tx) => unknown, options: object): Committed | Promise<Committed>;
   /** What `serve` gets for a store, and the options that it needs for commands. */
   served(store: Store): { readonly served: object; readonly propose?: (data: Uint8Array) => unknown };
+  fireTimers(): Promise<unknown>;
   snapshot(): Promise<Uint8Array>;
   restore(snapshot: Uint8Array): Promise<void>;
   close(): Promise<void>;
@@ -43,6 +44,7 @@ function deploymentOf(...opened: readonly unknown[]): Deployment {
     stores,
     transact: (body, options) => stores[0]!.transact(body, options),
     served: (store) => ({ served: store }),
+    fireTimers: () => stores[0]!.fireTimers(),
     snapshot: () => stores[0]!.snapshot().toBytes(),
     restore: (snapshot) => stores[0]!.restore(snapshot),
     async close() {
@@ -142,6 +144,10 @@ const stateMachines: Open = async (site, snapshot) => {
       throw new Refusal(answer.status === 'rejected' ? answer.code : answer.status);
     },
     served: (store) => ({ served: nodes.find((node) => (node.store as unknown) === store)!, propose }),
+    fireTimers: () =>
+      Promise.resolve(
+        leader.timerEntries({ at: Math.max(site.now(), leader.store.lastBatch()?.at ?? 0) }).map(propose),
+      ),
     restore,
     close: () => Promise.resolve(nodes.forEach((node) => node.close())),
   };

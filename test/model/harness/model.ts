@@ -6,6 +6,21 @@ import type { Change, Event, Row, Tools, Tx, Writer } from './store-types.js';
 /** Rows by table and key. Never modified. */
 export type State = Readonly<Record<string, Readonly<Record<string, Row>>>>;
 
+export type ModelTimer = {
+  readonly key: string;
+  readonly at: number;
+  readonly data: Row;
+  readonly meta: Row;
+  readonly stream?: string;
+  readonly repeat?: number | string;
+  readonly isParked: boolean;
+  /** Increases whenever a timer is set. */
+  readonly order: number;
+};
+
+/** By key. Never modified. */
+export type ModelTimers = Readonly<Record<string, ModelTimer>>;
+
 export interface Entry {
   readonly at: number;
   readonly id?: string | undefined;
@@ -21,6 +36,7 @@ export interface Entry {
   readonly sequence: number;
   /** By stream: the position of the first event that no truncation has removed. */
   readonly starts: Readonly<Record<string, number>>;
+  readonly timers: ModelTimers;
   /** The outcome that the batch has stored for a command of a server. */
   readonly outcome?: Row | undefined;
   /** It had neither changes nor events when it was appended. */
@@ -80,7 +96,9 @@ export function difference(from: State, to: State): (Change & { readonly key: st
 
 export class Model {
   /** By offset. The first one is the empty state. */
-  entries: readonly Entry[] = [{ at: 0, events: [], found: {}, state: {}, written: [], sequence: 0, starts: {} }];
+  entries: readonly Entry[] = [
+    { at: 0, events: [], found: {}, state: {}, written: [], sequence: 0, starts: {}, timers: {} },
+  ];
   /** The store may have dropped the batches before this one for good. */
   keptFrom = 1;
   links: readonly Link[] = [];
@@ -122,11 +140,17 @@ export class Model {
     this.entries = [...this.entries, entry];
   }
 
-  /** Changes the data of all events, and all `meta` and outcomes. */
+  /** Changes the data of all events and timers, and all `meta` and outcomes. */
   rewriteFacts(changeData: (data: Row) => Row, changeMeta: (meta: Row) => Row): void {
     this.entries = this.entries.map((entry) => ({
       ...entry,
       events: entry.events.map((event) => ({ ...event, data: changeData(event.data) })),
+      timers: Object.fromEntries(
+        Object.values(entry.timers).map((one) => [
+          one.key,
+          { ...one, data: changeData(one.data), meta: changeMeta(one.meta) },
+        ]),
+      ),
       meta: entry.meta && changeMeta(entry.meta),
       outcome: entry.outcome && changeMeta(entry.outcome),
     }));
@@ -155,6 +179,7 @@ export class Draft {
   written: readonly string[] = [];
   sequence: number;
   starts: Entry['starts'];
+  timers: ModelTimers;
   /** Codes with which the store may refuse the transaction, although the model does not. */
   readonly mayFailWith: string[] = [];
 
@@ -162,7 +187,7 @@ export class Draft {
     readonly model: Model,
     readonly at: number,
   ) {
-    ({ state: this.state, sequence: this.sequence, starts: this.starts } = model.last);
+    ({ state: this.state, sequence: this.sequence, starts: this.starts, timers: this.timers } = model.last);
     this.expire();
     this.found = this.state;
     this.written = [];
@@ -183,7 +208,9 @@ export class Draft {
         return { head, read: () => events.slice(start - 1), truncate, delete: () => truncate(head + 1) };
       },
     };
-    return new Proxy(tools as Tx, { get: (own, name: string) => own[name] ?? this.#writer(name) });
+    return new Proxy(tools as Tx, {
+      get: (own, name: string) => (name === 'draft' ? this : (own[name] ?? this.#writer(name))),
+    });
   }
 
   expire(): void {
@@ -194,6 +221,11 @@ export class Draft {
   set(table: string, key: string, row: Row | undefined): void {
     this.state = withRow(this.state, table, key, row);
     this.written = [...this.written, `${table}/${key}`];
+  }
+
+  setTimer(key: string, timer: ModelTimer | undefined): void {
+    const { [key]: _, ...others } = this.timers;
+    this.timers = timer === undefined ? others : { ...others, [key]: timer };
   }
 
   /** Deletes a row with its consequences, without any check. */
@@ -209,8 +241,8 @@ export class Draft {
   }
 
   toEntry(more: Partial<Entry> = {}): Entry {
-    const { at, events, found, state, written, sequence, starts } = this;
-    return { at, events, found, state, written, sequence, starts, ...more };
+    const { at, events, found, state, written, sequence, starts, timers } = this;
+    return { at, events, found, state, written, sequence, starts, timers, ...more };
   }
 
   #writer(table: string): Writer {

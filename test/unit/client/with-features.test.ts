@@ -5,7 +5,16 @@ import { z } from 'zod';
 import { connect, type Client } from '../../../src/entries/client.js';
 import { groupBy, sum } from '../../../src/entries/folds.js';
 import { commandOn } from '../../../src/entries/commands.js';
-import { createStore, table, type Tables, type View } from '../../../src/entries/index.js';
+import {
+  createStore,
+  getTimer,
+  listTimers,
+  schedule,
+  table,
+  unschedule,
+  type Tables,
+  type View,
+} from '../../../src/entries/index.js';
 import { queryOn, type Query } from '../../../src/entries/query.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
 import { watch } from '../../support/servers/synced-desk.js';
@@ -51,6 +60,29 @@ it('runs a command without an input if its schema has a default', async () => {
   const echo = commandOn({ orders }).forUser()(z.string().default('none'), (_, text) => text);
   const client = clientOf(createStore({ tables: { orders, ...sessionTables() } }), { orders }, { echo });
   expect(await client.run('echo', undefined)).toBe('none');
+});
+
+it('leaves the timers of a command to the server', async () => {
+  const events = { Overdue: t.strict({ id: t.string }) };
+  const command = commandOn({ orders }, events).forUser();
+  const store = createStore({ tables: { orders, ...sessionTables() }, events });
+  const client = clientOf(
+    store,
+    { orders },
+    {
+      place: command(t.string, (tx, id) => {
+        unschedule(tx, 'earlier');
+        schedule(tx, 'Overdue', { id }, { at: tx.at + 60_000, key: id });
+        tx.orders.insert({ id, customer: 'c', cents: 1 });
+      }),
+      dropUnlessWaiting: command(t.string, (tx, id) => getTimer(tx, id) === undefined && tx.orders.delete(id)),
+    },
+  );
+  const seen = await loaded(client, queryOn({ orders })('orders'));
+  const answers = [client.run('place', 'o1'), client.run('dropUnlessWaiting', 'o1')];
+  expect([seen.last().value.length, store.head]).toEqual([1, 0]);
+  expect((await Promise.all(answers))[1]).toBe(false);
+  expect(listTimers(store.now())).toMatchObject([{ key: 'o1' }]);
 });
 
 it('syncs the table of a projection, also after an index was added', async () => {

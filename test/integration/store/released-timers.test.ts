@@ -1,0 +1,34 @@
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { describe, expect, it } from 'vitest';
+
+import { avro } from '../../../src/entries/avro.js';
+import { json, listTimers, openStore } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
+import { timerOptions, writeTimers } from '../../golden/timer-history.js';
+import { root } from '../../support/repository/repository.js';
+import { releaseFolder } from '../../support/stores/releases.js';
+
+describe.each([avro, json])('a folder with timers, and rows as $name', (codec) => {
+  it.each([true, false])('has all timers, and fires them (with its snapshot: %s)', async (hasSnapshot) => {
+    const { dir } = releaseFolder();
+    cpSync(join(root, 'test/golden/timers-6', codec.name), dir, { recursive: true });
+    if (!hasSnapshot) rmSync(join(dir, 'snapshot-0000000000000005.avro'));
+    await using store = await openStore({ ...timerOptions, log: fileLog({ dir, codec }), clock: () => 6000 });
+    expect(listTimers(store.now())).toMatchObject([
+      { key: 'parked', at: 300, repeat: 'nightly', parked: { at: 1000 } },
+      { key: 'memoir.5', at: 4000 },
+      { key: 'repeats', at: 5200, repeat: 5000, meta: { by: 'ada' } },
+    ]);
+    await store.fireTimers();
+    expect(Array.from(store.stream('bell').read(), ({ data }) => data.no)).toEqual([1, 2, 4, 2]);
+  });
+});
+
+it('a folder has a format that 0.3 refuses from its first timer on', async () => {
+  const log = fileLog({ dir: releaseFolder().dir });
+  await writeTimers(log);
+  const { files } = await log.inspect();
+  expect(files.map(({ format }) => format)).toEqual(['2', '6', '6']);
+});

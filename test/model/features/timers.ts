@@ -1,0 +1,126 @@
+import { getTimer, listTimers, MemoirError, retryTimer, schedule, unschedule } from '../../../src/entries/index.js';
+import { expectMatch } from '../harness/match.js';
+import { feature } from '../harness/feature.js';
+import { sortBy, type Draft, type ModelTimer, type ModelTimers } from '../harness/model.js';
+import { statement, step } from '../harness/part.js';
+import type { Tx } from '../harness/store-types.js';
+import { MINUTE } from '../harness/world.js';
+import { eventTypes, STREAMS } from './events.js';
+import { KEYS, TEXTS } from './rows.js';
+
+const TIMER_KEYS = ['t1', 't2', 't3'];
+
+const inOrder = (all: ModelTimers) => sortBy(Object.values(all), 'at', 'order') as ModelTimer[];
+
+/** Undefined for the `tx` of a store. */
+const draftOf = (tx: Tx) => tx['draft'] as Draft | undefined;
+
+function nextTime({ at, repeat }: ModelTimer, now: number): number | undefined {
+  if (typeof repeat !== 'number') return repeat === undefined ? undefined : now + MINUTE;
+  let next = at;
+  while (next <= now) next += repeat;
+  return next;
+}
+
+export const timers = feature({
+  name: 'timers',
+  start(world, tookEffect) {
+    const { model, transactions } = world;
+    let drawn = 0;
+    let order = 0;
+
+    function expectFired(timer: ModelTimer, offset: number): void {
+      const { key, at, data, stream } = timer;
+      const body = (draft: Draft): void => {
+        const position = stream === undefined ? undefined : draft.tx.stream(stream).head + 1;
+        draft.events.push({ type: 'Noted', data, stream, position });
+        const next = nextTime(timer, draft.at);
+        draft.setTimer(key, next === undefined ? undefined : { ...timer, at: next, order: ++order });
+      };
+      const meta = world.kind === 'state machine' ? undefined : { ...timer.meta, timer: { key, at } };
+      transactions.expectCommit({ value: { offset, result: undefined } }, { now: world.time, meta, body });
+    }
+
+    function expectParked(timer: ModelTimer, offset: number): void {
+      transactions.adoptUpTo(offset - 1);
+      const draft = model.begin(world.time);
+      draft.setTimer(timer.key, { ...timer, isParked: true });
+      model.append(draft.toEntry({ found: model.last.state, state: model.last.state }));
+    }
+
+    async function fire(minutes: number): Promise<void> {
+      world.time += minutes * MINUTE;
+      const now = Math.max(world.time, model.last.at);
+      const due = inOrder(model.last.timers).filter(({ at, isParked }) => at <= now && !isParked);
+      await world.deployment.fireTimers();
+      await world.catchUp();
+      const batches = [...transactions.appended.values()].filter(
+        ({ offset, meta }) => offset > model.head && ('timer' in meta || 'parkedTimer' in meta),
+      );
+      expectMatch('the number of timers that were due', batches.length, due.length);
+      for (const [i, timer] of due.entries()) {
+        (timer.repeat === 'unknown' ? expectParked : expectFired)(timer, batches[i]!.offset);
+        tookEffect();
+      }
+    }
+
+    return {
+      options: () => ({
+        events: eventTypes,
+        repeats: { soon: (after: Date) => after.getTime() + MINUTE },
+        ...(world.kind !== 'state machine' && { timers: 'manual' }),
+      }),
+      statements: {
+        schedule: statement({
+          weight: 3,
+          draw: (random) => ({
+            data: { no: --drawn, person: random.pick(KEYS.people), text: random.pick(TEXTS), amount: 1 },
+            key: random.pick(TIMER_KEYS),
+            at: world.time + random.between(-1, 3) * MINUTE,
+            meta: { note: random.pick(TEXTS) },
+            ...(random.bool(0.6) && { stream: random.pick(STREAMS) }),
+            ...(random.bool(0.4) && { repeat: random.pick([2 * MINUTE, 'soon', 'unknown']) }),
+          }),
+          run(tx, timer) {
+            const draft = draftOf(tx);
+            if (draft !== undefined) return draft.setTimer(timer.key, { ...timer, isParked: false, order: ++order });
+            const { data, ...options } = structuredClone(timer);
+            schedule(tx as never, 'Noted', data as never, options);
+            world.share([data, options], 'argument');
+          },
+        }),
+        unschedule: statement({
+          weight: 0.5,
+          draw: (random) => random.pick(TIMER_KEYS),
+          run: (tx, key) => (draftOf(tx) ? draftOf(tx)!.setTimer(key, undefined) : unschedule(tx as never, key)),
+        }),
+        'retry a timer': statement({
+          weight: 0.5,
+          draw: (random) => random.pick(TIMER_KEYS),
+          run(tx, key) {
+            const draft = draftOf(tx);
+            if (draft === undefined) return retryTimer(tx as never, key);
+            const timer = draft.timers[key];
+            if (timer?.isParked === true) draft.setTimer(key, { ...timer, isParked: false, order: ++order });
+          },
+        }),
+        'read a timer': statement({
+          weight: 0.5,
+          draw: (random) => random.pick(TIMER_KEYS),
+          run: (tx, key) => (draftOf(tx) ? draftOf(tx)!.timers[key] : getTimer(tx as never, key))?.at,
+        }),
+      },
+      steps: { 'fire timers': step({ weight: 4, draw: (random) => random.below(3), run: fire }) },
+      checkView(db, offset) {
+        const found = world.share(listTimers(db as never), 'copy');
+        expectMatch(
+          'the timers',
+          found.map(({ parked, type: _, ...timer }) => ({ ...timer, isParked: parked !== undefined })),
+          inOrder((model.entries[offset] ?? model.last).timers).map(({ order: _, ...timer }) => timer),
+        );
+      },
+      expectsError: (error) =>
+        error instanceof MemoirError && (error.reason === 'TimerParked' || error.reason === 'StreamsNotRetained'),
+    };
+  },
+});

@@ -1,0 +1,66 @@
+// Runs the saga of the shop to its end: `node checkout-process.mjs DIR POINT`. It kills itself at the point with this
+// number. There is one after each batch, and one before and after each action of the payment provider.
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+
+import { filter, firstValueFrom } from 'rxjs';
+
+import { openCheckout, PAYMENT_MS, placeOrder, type Payments } from '../../../examples/shop/checkout.js';
+import { listTimers } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
+
+const dir = process.argv[2]!;
+let pointsLeft = Number(process.argv[3]);
+let now = 0;
+
+function passPoint(): void {
+  if (--pointsLeft === 0) process.kill(process.pid, 'SIGKILL');
+}
+
+/** What the provider has done, as lines of an action and its key. */
+const ledger = `${dir}.ledger`;
+const readLedger = (): string[] => (existsSync(ledger) ? readFileSync(ledger, 'utf8').trim().split('\n') : []);
+
+function act(action: string, key: string): void {
+  passPoint();
+  if (!readLedger().includes(`${action}\t${key}`)) appendFileSync(ledger, `${action}\t${key}\n`);
+  passPoint();
+}
+
+async function untilDecided(order: string): Promise<void> {
+  const statuses = (await opening).live((db) => db.orders.getOrThrow(order).status);
+  await firstValueFrom(statuses.pipe(filter((status) => status !== 'waiting')));
+}
+
+const payments: Payments = {
+  async charge(order, _, key) {
+    if (order === 'declined') return 'declined';
+    if (order === 'late') await untilDecided(order);
+    act(`charge ${order}`, key);
+    return 'charged';
+  },
+  refund: (order, key) => Promise.resolve(act(`refund ${order}`, key)),
+};
+
+const opening = openCheckout(payments, { log: fileLog({ dir }), clock: () => now, timers: 'manual' });
+const store = await opening;
+store.changes().subscribe(passPoint);
+await store.transact((tx) => tx.stock.insert({ item: 'lamp', count: 5 }), { id: 'stock' });
+for (const order of ['prompt', 'declined', 'late']) {
+  await store.transact((tx) => placeOrder(tx, order, 'lamp', 900), { id: order });
+  if (order !== 'late') await untilDecided(order);
+}
+now = PAYMENT_MS;
+await store.fireTimers();
+await store.effects.idle();
+
+const db = store.now();
+const events = Array.from({ length: store.head }, (_, i) => store.batch(i + 1).events).flat();
+const result = {
+  orders: Object.fromEntries(Array.from(db.orders.scan(), ({ id, status }) => [id, status])),
+  stock: db.stock.getOrThrow('lamp').count,
+  overdue: events.filter(({ type }) => type === 'PaymentOverdue').map(({ data }) => data.order),
+  timers: listTimers(db),
+  ledger: readLedger().map((line) => line.split('\t')[0]),
+};
+console.log(JSON.stringify(result));
+await store.close();
