@@ -38,7 +38,7 @@ export interface Payments {
   refund(order: string, key: string): Promise<void>;
 }
 
-/** Starts the saga. The events are in no stream, so that the timeout does not wait for the effect that charges. */
+/** Starts the saga. */
 export function placeOrder(tx: Tx, order: string, item: string, cents: number): void {
   const { count } = tx.stock.getOrThrow(item);
   if (count === 0) throw new Error(`${item} is sold out`);

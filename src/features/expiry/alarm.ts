@@ -83,7 +83,9 @@ export class Alarm implements Listener {
     const now = settings.clock();
     // The time of a transaction can be ahead of the clock, if that was set back.
     const end = Math.max(next <= committer.lastAt ? now : next, this.#resumeAt);
-    if (end >= this.#end) return;
+    // The clock can reach the end before the timer of the platform does.
+    const isOvertaken = end <= now && this.#end > this.#setAt;
+    if (end >= this.#end && !isOvertaken) return;
     this.#cancel();
     this.#setAt = now;
     this.#end = end;

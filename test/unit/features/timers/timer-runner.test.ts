@@ -54,6 +54,16 @@ describe('timers', () => {
     expect(textsOf(store)).toEqual(['a']);
   });
 
+  it('fire after the next batch if the clock was set ahead a little', () => {
+    useFakeTimers();
+    const store = createStore(reminders().definitions);
+    store.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: tx.at + 900_000 }));
+    vi.setSystemTime(Date.now() + 900_000);
+    store.transact(() => undefined, { evenEmpty: true });
+    vi.advanceTimersByTime(1);
+    expect(textsOf(store)).toEqual(['a']);
+  });
+
   it('are parked if their event is refused, block no other, and can be retried', async () => {
     const { manual, errors, refused } = reminders();
     const store = createStore(manual);
