@@ -6,7 +6,7 @@ import type { Position } from '../log/position.js';
 export interface StreamOptions<S extends Tables, N extends keyof S & string, M extends string = never> {
   /** The first offset, inclusive. To resume, pass the last one you received plus 1. Default: only new batches. */
   readonly from?: number | Position;
-  /** Only changes of these tables. Batches without any selected change or event are skipped. */
+  /** Only changes of these tables. Other batches are skipped, unless they erase rows of these tables. */
   readonly tables?: readonly N[];
   /** Only events of these types. A stream that selects only events gets no row changes, and vice versa. */
   readonly events?: readonly M[];

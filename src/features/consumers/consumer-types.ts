@@ -33,8 +33,8 @@ export interface ConsumeOptions<
   /** What happens to batches that arrive while the handler is busy. */
   readonly policy: P;
   /**
-   * Also passes `caughtUp` and `reset` markers to the handler. Default: false, so restoring the store ends the consumer
-   * with `LineageChanged`.
+   * Also passes markers to the handler: `caughtUp`, `reset`, and `progress` for an erasure that the filter or the
+   * policy skips. Default: false, so restoring the store ends the consumer with `LineageChanged`.
    */
   readonly markers?: M;
 }

@@ -1,5 +1,6 @@
 import { isThenable } from '../../platform/promises.js';
 import type { AnyBatch } from '../../log/batch.js';
+import { erasesOf } from '../../log/erasure-batch.js';
 import type { Cursor, Marker } from '../../log/streams/cursor.js';
 import type { Listener } from '../../log/memory/feed.js';
 import type { AnyCoalesced, Gap, PendingItem, PendingBatches } from './backpressure.js';
@@ -47,6 +48,8 @@ export class Consumer implements Listener, Consumption {
   #storeClosed = false;
   /** The newest batch that was handled. */
   #handled: number;
+  /** The offsets of erasures that came while the handler was busy. The filter or the policy may skip their batches. */
+  #erasures: number[] = [];
   readonly #endCallbacks: (() => void)[] = [];
 
   constructor(parts: ConsumerParts) {
@@ -92,6 +95,7 @@ export class Consumer implements Listener, Consumption {
     if (this.#parts.cursor.isReset) {
       this.#pending = this.#parts.pending();
       this.#live = false;
+      this.#erasures = [];
       this.#parts.onRoom();
     }
     if (!this.#busy) this.pump();
@@ -135,11 +139,16 @@ export class Consumer implements Listener, Consumption {
   }
 
   #next(): AnyConsumed | undefined {
-    const buffered = this.#pending.take();
+    const isErasureDue = (this.#erasures[0] ?? Infinity) <= this.#handled;
+    const buffered = isErasureDue ? undefined : this.#pending.take();
     if (buffered !== undefined) {
+      if ('meta' in buffered && erasesOf(buffered) !== undefined)
+        this.#erasures = this.#erasures.filter((offset) => offset !== buffered.offset);
       this.#parts.onRoom();
       return buffered;
     }
+    const erasure = this.#erasures.shift();
+    if (erasure !== undefined) return { marker: 'progress', offset: Math.max(erasure, this.#handled), erasure };
     const { cursor } = this.#parts;
     const item = cursor.take();
     if (item === undefined) {
@@ -154,7 +163,9 @@ export class Consumer implements Listener, Consumption {
     const { cursor } = this.#parts;
     try {
       for (let item = cursor.take(); item !== undefined; item = cursor.take()) {
-        // Progress markers are for streams that receive no batches; this consumer is busy with one.
+        const erasure = 'marker' in item ? item.erasure : erasesOf(item);
+        if (erasure !== undefined && cursor.hasMarkers) this.#erasures.push(item.offset);
+        // Other progress markers are for streams that receive no batches; this consumer is busy with one.
         if (!('marker' in item)) this.#pending.add(item);
       }
     } catch (error) {

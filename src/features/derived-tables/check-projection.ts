@@ -6,7 +6,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
-import { ERASURE_SEQUENCE } from '../../txn/metadata/reserved-sequences.js';
+import { ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
 import { insertBatches, tablesForRebuild } from './build/standalone-projection.js';
 import { HEAD_SCOPE } from './build/table-replacement.js';
 import { emptyState } from './new-build.js';

@@ -3,7 +3,7 @@ import { platform } from '../../platform/platform.js';
 import { settlesWithin } from '../../platform/settles-within.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
-import { erasesOf } from '../../txn/metadata/erases.js';
+import { erasesOf } from '../../log/erasure-batch.js';
 import type { StoreWriter } from '../../store/store-writer.js';
 import { DeliveryRecorder } from './delivery-recorder.js';
 import { EffectCatchUp } from './effect-catch-up.js';

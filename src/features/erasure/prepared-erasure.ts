@@ -1,7 +1,7 @@
 import { equalPlain } from '../../codecs/values/equality.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../log/batch.js';
-import { ERASURE_SEQUENCE } from '../../txn/metadata/reserved-sequences.js';
+import { ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
 import { deferredError } from '../references/check-references.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';

@@ -24,7 +24,8 @@ import { definitionsOf, type EngineDefinitions } from '../../projections/tables/
 import { Engine } from '../../projections/tables/engine.js';
 import { checkKeep, limitOrDefault } from '../../store/store-settings.js';
 import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
-import { ERASURE_SEQUENCE, parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
+import { ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
+import { parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
 import { createFullParts, createLog, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import type { ProjectOptions } from '../types/readable-store.js';

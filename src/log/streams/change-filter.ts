@@ -1,6 +1,7 @@
 import { protect } from '../../codecs/values/protect.js';
 import { NO_EVENTS } from '../format/batch-coder.js';
 import type { AnyBatch, AnyChange, ChangeKind } from '../batch.js';
+import { erasedTables } from '../erasure-batch.js';
 import { handOutBatch } from '../hand-out.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { refusePromise } from '../../platform/promises.js';
@@ -56,10 +57,13 @@ function selection({ tables, events, kinds, where }: AnyFilter, known: KnownName
     refusePromise('where', isWanted);
     return isWanted;
   };
+  // The batch of an erasure loses its changes of erased rows. A stream of whole tables gets it late as it would live.
+  const wholeTables = kinds === undefined && where === undefined ? (tables ?? []) : [];
+  const erasesSelected = (batch: AnyBatch): boolean => erasedTables(batch).some((name) => wholeTables.includes(name));
   return (batch) => {
     const changes = selectsChanges ? batch.changes.filter(wanted) : NO_CHANGES;
     const selectedEvents = events === undefined ? NO_EVENTS : batch.events.filter(({ type }) => events.includes(type));
-    if (changes.length === 0 && selectedEvents.length === 0) return undefined;
+    if (changes.length === 0 && selectedEvents.length === 0 && !erasesSelected(batch)) return undefined;
     const isWhole = changes.length === batch.changes.length && selectedEvents.length === batch.events.length;
     return isWhole ? batch : { ...batch, changes, events: selectedEvents };
   };

@@ -1,4 +1,5 @@
 import type { AnyBatch } from '../batch.js';
+import { erasesOf } from '../erasure-batch.js';
 import type { BatchFilter } from './change-filter.js';
 import type { Log } from '../log.js';
 import type { Feed } from '../memory/feed.js';
@@ -15,6 +16,8 @@ export interface Marker {
   readonly offset: number;
   /** With `reset`: the new id of the log. */
   readonly lineage?: string;
+  /** With `progress`: the offset of an erasure among the skipped batches. Compare your copies with the store. */
+  readonly erasure?: number;
 }
 
 /** How to read a stream. */
@@ -87,6 +90,10 @@ export class Cursor {
     return this.#next;
   }
 
+  get hasMarkers(): boolean {
+    return this.#plan.progressEvery !== undefined;
+  }
+
   /** True while the next batch is not in memory. */
   get isBehind(): boolean {
     return this.#next < this.#log.floor;
@@ -122,6 +129,10 @@ export class Cursor {
       if (batch !== undefined) {
         this.#skipped = 0;
         return batch;
+      }
+      if (progressEvery !== undefined && erasesOf(whole) !== undefined) {
+        this.#skipped = 0;
+        return { marker: 'progress', offset: whole.offset, erasure: whole.offset };
       }
       if (++this.#skipped === progressEvery) {
         this.#skipped = 0;

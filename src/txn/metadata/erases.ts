@@ -1,29 +1,6 @@
 import { createBatch, type AnyBatch } from '../../log/batch.js';
+import { erasedTables, erasesOf, ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
 import type { BatchSource } from './find-batch.js';
-import { ERASURE_SEQUENCE } from './reserved-sequences.js';
-
-/** The `meta.erases` of a batch that has erased a row. */
-export interface Erases {
-  readonly table: string;
-  /** Absent if the whole row is gone. */
-  readonly key?: unknown;
-  readonly fields?: readonly string[];
-  /** If the whole row is gone: how many rows the table has since. A replica that has more has missed the erasure. */
-  readonly rows?: number;
-  /** The same for the other tables whose history has changed. Absent if there are none. */
-  readonly others?: Readonly<Record<string, number>>;
-  /** What replicas have to erase. It is never written to a log. */
-  readonly old?: unknown;
-}
-
-/** The `meta.erases` of a batch that was made by an erasure. Others may have a property of that name, too. */
-export function erasesOf({
-  offset,
-  sequences,
-  meta,
-}: Pick<AnyBatch, 'offset' | 'sequences' | 'meta'>): Erases | undefined {
-  return sequences?.[ERASURE_SEQUENCE] === offset ? (meta['erases'] as Erases) : undefined;
-}
 
 /** A batch as it is given to a log. What replicas have to erase can be far larger than an entry may be. */
 export function withoutOldValues(batch: AnyBatch): AnyBatch {
@@ -61,10 +38,4 @@ export function erasureConflict(source: ErasureSource, since: number, tablesRead
     if (table !== undefined) return { table, offset };
   }
   return undefined;
-}
-
-function erasedTables(batch: AnyBatch): readonly string[] {
-  const erases = erasesOf(batch);
-  if (erases === undefined) return [];
-  return [erases.table, ...Object.keys(erases.others ?? {}), ...batch.changes.map(({ table }) => table)];
 }

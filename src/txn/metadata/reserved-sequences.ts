@@ -49,9 +49,6 @@ export function missedSequence(effect: string, type: string): string {
   return `${RESERVED_PREFIX}missed.${JSON.stringify([effect, type])}`;
 }
 
-/** The offset of the newest batch that has erased a row. */
-export const ERASURE_SEQUENCE = `${RESERVED_PREFIX}erasure`;
-
 /**
  * The sequence whose value is the version of the folds that a projection's tables were made by. It is negative if
  * batches were written since by a program without the projection, or with another version of it.

@@ -4,7 +4,7 @@ import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../../../log/batch.js';
 import { SESSION_TABLES } from '../../../protocol/session-table-names.js';
 import type { ProjectionDefinition } from '../../derived-tables/definition/projection.js';
-import { erasesOf } from '../../../txn/metadata/erases.js';
+import { erasesOf } from '../../../log/erasure-batch.js';
 import { byteSearch, EVERYTHING, rowSearch, type ByteSearch } from '../texts/byte-search.js';
 import type { ReplacementCheck } from '../texts/check-replacements.js';
 import { DataScrubber, type Origin } from './data-scrubber.js';

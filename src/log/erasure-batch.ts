@@ -1,0 +1,34 @@
+import type { AnyBatch } from './batch.js';
+
+/** The reserved sequence with the offset of the newest batch that has erased a row. */
+export const ERASURE_SEQUENCE = 'memoir.erasure';
+
+/** The `meta.erases` of a batch that has erased a row. */
+export interface Erases {
+  readonly table: string;
+  /** Absent if the whole row is gone. */
+  readonly key?: unknown;
+  readonly fields?: readonly string[];
+  /** If the whole row is gone: how many rows the table has since. A replica that has more has missed the erasure. */
+  readonly rows?: number;
+  /** The same for the other tables whose history has changed. Absent if there are none. */
+  readonly others?: Readonly<Record<string, number>>;
+  /** What replicas have to erase. It is never written to a log. */
+  readonly old?: unknown;
+}
+
+/** The `meta.erases` of a batch that was made by an erasure. Others may have a property of that name, too. */
+export function erasesOf({
+  offset,
+  sequences,
+  meta,
+}: Pick<AnyBatch, 'offset' | 'sequences' | 'meta'>): Erases | undefined {
+  return sequences?.[ERASURE_SEQUENCE] === offset ? (meta['erases'] as Erases) : undefined;
+}
+
+/** The tables that an erasure has changed, now or in the past; none for other batches. */
+export function erasedTables(batch: AnyBatch): readonly string[] {
+  const erases = erasesOf(batch);
+  if (erases === undefined) return [];
+  return [erases.table, ...Object.keys(erases.others ?? {}), ...batch.changes.map(({ table }) => table)];
+}
