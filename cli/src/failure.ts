@@ -15,11 +15,11 @@ export const EXIT = {
 
 export const EXIT_CODES = `Exit codes:
   0  done
-  1  the disk or the program failed
+  1  the disk, the database or the program failed
   2  wrong arguments, or a question that an option must answer; nothing was changed
-  3  the folder has no data, or data that this version or these definitions cannot read
+  3  there is no such log, or it has data that this version or these definitions cannot read
   4  the data are damaged
-  5  another process has the folder open for writing
+  5  another process has the log open for writing
   6  rows were refused, or have changed since the batch that undo should restore
   7  going back from a release, or running it beside the one before, is not safe
   130  interrupted`;

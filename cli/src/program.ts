@@ -43,9 +43,17 @@ const COMMANDS = [
 /** @param write receives the text of `--help` */
 export function createProgram(terminal: Terminal, write: (text: string) => void): Command {
   const program = new Command('memoir')
-    .description('Reads any data folder of memoir, without the program that wrote it, also while that program runs.')
+    .description(
+      'Reads any data folder of memoir, or log in PostgreSQL, without the program that wrote it, also while that ' +
+        'program runs.',
+    )
     .addHelpText('after', `\n${EXIT_CODES}\n\n"memoir COMMAND --help" has examples.`);
-  for (const create of COMMANDS) program.addCommand(create(terminal));
+  for (const create of COMMANDS)
+    program.addCommand(
+      create(terminal)
+        .option('--log <name>', 'with a URL: the name of the log. The password can be in PGPASSWORD')
+        .option('--schema <name>', "with a URL: the schema of memoir's tables (default: by the search_path)"),
+    );
   for (const command of [program, ...program.commands])
     command
       .exitOverride()

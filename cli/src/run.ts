@@ -3,9 +3,11 @@ import { CommanderError } from 'commander';
 import { EXIT } from './failure.js';
 import { createProgram } from './program.js';
 import type { Terminal } from './output/terminal.js';
+import { withoutPasswords } from './postgres/connection-url.js';
 
 /** Runs a command line, such as `['info', './data']`. Never throws; returns the exit code. */
-export async function run(args: readonly string[], terminal: Terminal): Promise<number> {
+export async function run(args: readonly string[], given: Terminal): Promise<number> {
+  const terminal = hidingPasswords(given, args);
   const written: Promise<void>[] = [];
   try {
     const program = createProgram(terminal, (text) => written.push(terminal.write(text)));
@@ -23,4 +25,18 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
     terminal.progress('');
     await Promise.all(written);
   }
+}
+
+function hidingPasswords(terminal: Terminal, args: readonly string[]): Terminal {
+  return {
+    write: (text) => terminal.write(text),
+    warn: (line) => terminal.warn(withoutPasswords(line, args)),
+    progress: (line) => terminal.progress(line),
+    columns: terminal.columns,
+    input: terminal.input,
+    // Asking for it changes how the process handles signals.
+    get signal() {
+      return terminal.signal;
+    },
+  };
 }

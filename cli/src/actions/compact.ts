@@ -3,13 +3,17 @@ import type { ByteLog } from 'memoir/log';
 import { avro } from 'memoir/avro';
 import { fileLog } from 'memoir/log/file';
 
-import { formatBytes, sizeOf } from '../output/byte-size.js';
+import { formatBytes } from '../output/byte-size.js';
 import { loadDefinitions } from '../data/definitions.js';
 import { EXIT, Failure } from '../failure.js';
-import { inspectFolder } from '../data/folder.js';
+import type { Folder } from '../data/folder.js';
+import { locate, type DataOptions } from '../data/locate.js';
+import type { WritingStore } from '../data/stored-log.js';
+import { rangeText } from '../output/log-facts.js';
 import type { Terminal } from '../output/terminal.js';
+import { PostgresLog } from '../postgres/postgres-log.js';
 
-interface Options {
+interface Options extends DataOptions {
   readonly keep: number;
   readonly definitions?: string;
   readonly json?: boolean;
@@ -20,29 +24,36 @@ const SNAPSHOTS_KEPT = 2;
 
 export async function runCompact(
   terminal: Terminal,
-  dir: string,
-  { keep, definitions, json = false }: Options,
+  data: string,
+  { keep, definitions, json = false, ...options }: Options,
 ): Promise<void> {
-  const before = sizeOf(await inspectFolder(dir));
-  await (definitions === undefined ? compactFiles(dir, keep) : compactWith(definitions, dir, keep));
-  const after = await inspectFolder(dir);
-  const { floor, head } = after;
-  const bytes = sizeOf(after);
+  const stored = await locate(data, options);
+  const before = await sizeOf(stored);
+  if (stored instanceof PostgresLog) {
+    if (definitions !== undefined) await saveSnapshot(await stored.openToWrite(await loadDefinitions(definitions)));
+    await compactLog(await stored.join(), stored.label, keep);
+  } else if (definitions === undefined) await compactLog(await fileLog({ dir: stored.dir }).open(), stored.label, keep);
+  else await compactWith(definitions, stored.dir, keep);
+  const { floor, head } = await stored.inspect();
+  const bytes = await sizeOf(stored);
   if (json) return await terminal.write(`${JSON.stringify({ floor, head, before, bytes })}\n`);
-  const range = head < floor ? 'no batches' : `batches ${floor} to ${head}`;
-  await terminal.write(`${dir} has ${range}, and ${formatBytes(bytes)} instead of ${formatBytes(before)}\n`);
+  const sizes = `${formatBytes(bytes)} instead of ${formatBytes(before)}`;
+  await terminal.write(`${stored.label} has ${rangeText({ floor, head })}, and ${sizes}\n`);
 }
 
-/** Deletes the files that the newest snapshots make unnecessary. */
-async function compactFiles(dir: string, keep: number): Promise<void> {
-  const log = await fileLog({ dir }).open();
+async function sizeOf(stored: Folder | PostgresLog): Promise<number> {
+  return stored instanceof PostgresLog ? stored.existing.size() : (await stored.inspect()).bytes!;
+}
+
+/** Deletes the batches that the newest snapshots make unnecessary, and closes the log. */
+async function compactLog(log: ByteLog, label: string, keep: number): Promise<void> {
   try {
     const snapshots = await intactSnapshots(log);
     const oldest = snapshots.at(-1);
     if (oldest === undefined)
       throw new Failure(
         EXIT.usage,
-        `${dir} has no intact snapshot, so every batch is needed: pass --definitions, and one is saved first`,
+        `${label} has no intact snapshot, so every batch is needed: pass --definitions, and one is saved first`,
       );
     const consumers = ((await log.positions?.load()) ?? []).filter(({ lineage }) => lineage === log.lineage);
     const needed = consumers.filter(({ status }) => status !== 'invalid').map(({ offset }) => offset + 1);
@@ -73,7 +84,11 @@ async function compactWith(module: string, dir: string, keep: number): Promise<v
   await opened.close();
   // `retain` keeps the checkpoints of what is left, but would lift the bound of a folder that has one.
   const limit = opened.history === 'all' ? { retain: { batches: keep } } : { keep: { batches: keep } };
-  const store = await library.memoir.openStore({ ...toWrite, log, ...limit });
+  await saveSnapshot(await library.memoir.openStore({ ...toWrite, log, ...limit }));
+}
+
+/** Also closes the store. */
+async function saveSnapshot(store: WritingStore): Promise<void> {
   try {
     await store.saveSnapshot();
   } finally {

@@ -2,23 +2,22 @@ import { equalPlain } from 'memoir/internal';
 
 import { changesOf, ChangeJson, changeText, keyId, type AnyChange } from '../output/changes.js';
 import { EXIT, Failure } from '../failure.js';
-import { Source } from '../data/source.js';
+import { Source, type SourceOptions } from '../data/source.js';
 import { LineWriter, printable, type Terminal } from '../output/terminal.js';
 
-interface Options {
+interface Options extends SourceOptions {
   readonly table?: string;
-  readonly definitions?: string;
   readonly json?: boolean;
 }
 
 export async function runDiff(
   terminal: Terminal,
-  dir: string,
+  data: string,
   first: string,
   second: string | undefined,
   options: Options,
 ): Promise<void> {
-  const source = await Source.open(terminal, dir, options.definitions);
+  const source = await Source.open(terminal, data, options);
   if (options.table !== undefined) source.table(options.table);
   const from = await source.offsetAt(first);
   const to = second === undefined ? source.summary.head : await source.offsetAt(second);
@@ -38,7 +37,10 @@ async function differences(source: Source, from: number, to: number): Promise<re
   const { floor, head } = source.summary;
   const [start, end] = from <= to ? [from, to] : [to, from];
   if (start < floor - 1 || end > head)
-    throw new Failure(EXIT.usage, `${source.dir} has the states from ${floor - 1} to ${head}, not ${start} to ${end}`);
+    throw new Failure(
+      EXIT.usage,
+      `${source.stored.label} has the states from ${floor - 1} to ${head}, not ${start} to ${end}`,
+    );
   const net = new Map<string, Pick<AnyChange, 'table' | 'key' | 'before' | 'after'>>();
   if (start < end)
     for await (const batch of source.batches({ from: start + 1 })) {

@@ -1,21 +1,20 @@
-import { Source } from '../data/source.js';
+import { Source, type SourceOptions } from '../data/source.js';
 import { writeTable, type Format } from '../output/table-file.js';
 import type { Terminal } from '../output/terminal.js';
 
-interface Options {
+interface Options extends SourceOptions {
   readonly format: Format;
   readonly at?: string;
   readonly bom?: boolean;
-  readonly definitions?: string;
 }
 
 export async function runExport(
   terminal: Terminal,
-  dir: string,
+  data: string,
   name: string,
-  { format, at, bom = false, definitions }: Options,
+  { format, at, bom = false, ...options }: Options,
 ): Promise<void> {
-  const source = await Source.open(terminal, dir, definitions);
+  const source = await Source.open(terminal, data, options);
   const table = source.table(name);
   const offset = at === undefined ? undefined : await source.offsetAt(at);
   if (bom) await terminal.write('\ufeff');

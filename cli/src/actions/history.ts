@@ -1,22 +1,21 @@
 import { ChangeJson, changeText } from '../output/changes.js';
 import { encodePlain } from '../output/json-values.js';
 import { parseKey } from '../options/key-arguments.js';
-import { Source } from '../data/source.js';
+import { Source, type SourceOptions } from '../data/source.js';
 import { LineWriter, printable, type Terminal } from '../output/terminal.js';
 
-interface Options {
-  readonly definitions?: string;
+interface Options extends SourceOptions {
   readonly json?: boolean;
 }
 
 export async function runHistory(
   terminal: Terminal,
-  dir: string,
+  data: string,
   name: string,
   parts: readonly string[],
   options: Options,
 ): Promise<void> {
-  const source = await Source.open(terminal, dir, options.definitions);
+  const source = await Source.open(terminal, data, options);
   const table = source.table(name);
   const tuple = parseKey(table, parts);
   const key = table.bare ? tuple[0] : tuple;
@@ -47,5 +46,6 @@ export async function runHistory(
   const { floor, head } = source.summary;
   if (history.length === 0)
     terminal.warn(`memoir: no batch from ${floor} to ${head} changes ${name} ${parts.join(' ')}`);
-  else if (floor > 1) terminal.warn(`memoir: earlier changes may be missing: ${dir} begins with batch ${floor}`);
+  else if (floor > 1)
+    terminal.warn(`memoir: earlier changes may be missing: ${source.stored.label} begins with batch ${floor}`);
 }

@@ -1,11 +1,12 @@
-import { readdir } from 'node:fs/promises';
 import { basename } from 'node:path';
 
 import type { AnyStore, Events, Tables } from 'memoir';
 
-import { loadDefinitions, type Definitions, type Library } from '../data/definitions.js';
+import { loadDefinitions, type Definitions, type Library, type Program } from '../data/definitions.js';
 import { EXIT, Failure } from '../failure.js';
-import { inspectFolder } from '../data/folder.js';
+import { Folder } from '../data/folder.js';
+import { locate, type DataOptions } from '../data/locate.js';
+import type { StoredLog } from '../data/stored-log.js';
 import { rowsOf } from '../import/file-rows.js';
 import { planImport, type Refusal } from '../import/import-plan.js';
 import { printReport } from '../import/import-report.js';
@@ -18,7 +19,7 @@ import { inputOf, type TableInput } from '../import/standard-schema.js';
 import { parseSchema, type TableSchema } from '../data/schema.js';
 import type { Terminal } from '../output/terminal.js';
 
-interface Options extends ReadingOptions {
+interface Options extends ReadingOptions, DataOptions {
   readonly definitions: string;
   readonly onConflict: OnConflict;
   readonly skipRefused?: boolean;
@@ -29,27 +30,28 @@ interface Options extends ReadingOptions {
 
 export async function runImport(
   terminal: Terminal,
-  dir: string,
+  data: string,
   name: string,
   path: string,
   options: Options,
 ): Promise<void> {
   const program = await loadDefinitions(options.definitions);
-  const { library, definitions, toWrite } = program;
+  const { library, definitions } = program;
   const input = inputOf(library, tableOf(library, definitions, name, options.definitions), definitions.tables[name]);
   const { table } = input;
-  const hasLog = await checkFolder(dir, options.create === true);
+  const stored = await locate(data, options);
+  const hasLog = await checkLog(stored, options.create === true);
   const file = await openInput(path, options.encoding, terminal.input);
   const { rows, refusals } = await readRows(terminal, file, input, options);
   const { dryRun = false, skipRefused = false, json = false, onConflict } = options;
   const about = { table: name, rows: rows.length + refusals.length, dryRun };
   if (dryRun) {
-    const plan = planImport(await copyInMemory(program, dir, hasLog), table, rows, onConflict);
+    const plan = planImport(await copyInMemory(program, stored, hasLog), table, rows, onConflict);
     return printReport(terminal, { ...about, counts: plan.counts, refusals: [...refusals, ...plan.refusals] }, json);
   }
-  const target = await openTarget({ library, definitions: toWrite, dir, table, onConflict });
+  const target = await openTarget({ program, stored, table, onConflict });
   try {
-    const plan = planImport(target.checked ?? (await copyInMemory(program, dir, hasLog)), table, rows, onConflict);
+    const plan = planImport(target.checked ?? (await copyInMemory(program, stored, hasLog)), table, rows, onConflict);
     const refused = [...refusals, ...plan.refusals];
     const isRefused = refused.length > 0 && !skipRefused;
     if (!isRefused) {
@@ -73,15 +75,16 @@ function tableOf({ memoir }: Library, definitions: Definitions, name: string, mo
   throw new Failure(EXIT.usage, `${module} defines no table ${name} to write to: it has ${names}`);
 }
 
-/** Returns false for a folder that has no log yet. */
-async function checkFolder(dir: string, mayCreate: boolean): Promise<boolean> {
-  const isEmpty = (await readdir(dir).catch(() => [])).length === 0;
+/** Returns false if there is no log yet. */
+async function checkLog(stored: StoredLog, mayCreate: boolean): Promise<boolean> {
+  const isEmpty = await stored.isMissing();
   if (isEmpty && mayCreate) return false;
   try {
-    return (await inspectFolder(dir)).files.length > 0;
+    return (await stored.inspect()).schemas.length > 0;
   } catch (error) {
     if (!isEmpty || !(error instanceof Failure)) throw error;
-    throw new Failure(error.exitCode, `${error.message}. --create makes a new data folder`);
+    const what = stored instanceof Folder ? 'data folder' : 'log';
+    throw new Failure(error.exitCode, `${error.message}. --create makes a new ${what}`);
   }
 }
 
@@ -104,14 +107,14 @@ async function readRows(
 
 /** A copy of the store, so that a dry run needs no lock and can write nothing. */
 async function copyInMemory(
-  { library, definitions, toWrite }: Awaited<ReturnType<typeof loadDefinitions>>,
-  dir: string,
+  { library, definitions, toWrite }: Program,
+  stored: StoredLog,
   hasLog: boolean,
 ): Promise<AnyStore<Tables, Events>> {
-  const { memoir, files } = library;
+  const { memoir } = library;
   const settings = { ...toWrite, mode: 'production' } as const;
   if (!hasLog) return memoir.createStore(settings);
-  const log = files.fileLog({ dir });
+  const log = await stored.toRead(library);
   const reader = await memoir.openStore({
     ...definitions,
     log,

@@ -1,36 +1,38 @@
 import type { LogSummary, LogWriter } from 'memoir/log/file';
 
 import { formatBytes, sizeOf } from '../output/byte-size.js';
-import { inspectFolder, storedSchema } from '../data/folder.js';
-import { fieldsOf, type StoreSchema } from '../data/schema.js';
+import { filesWithSchemas, inspectFolder } from '../data/folder.js';
+import { locate, type DataOptions } from '../data/locate.js';
+import { storedSchema, type StoreSchema } from '../data/schema.js';
+import { countOf, schemaJson, schemaLines } from '../output/log-facts.js';
 import { printable, type Terminal } from '../output/terminal.js';
+import { printPostgresInfo } from '../postgres/info.js';
+import { PostgresLog } from '../postgres/postgres-log.js';
 
 export async function runInfo(
   terminal: Terminal,
-  dir: string,
-  { json = false }: { readonly json?: boolean },
+  data: string,
+  { json = false, ...options }: DataOptions & { readonly json?: boolean },
 ): Promise<void> {
+  const stored = await locate(data, options);
+  if (stored instanceof PostgresLog) return printPostgresInfo(terminal, stored, json);
+  const { dir } = stored;
   const summary = await inspectFolder(dir);
-  const schema = storedSchema(summary);
+  const schema = storedSchema(filesWithSchemas(summary));
   await terminal.write(json ? `${JSON.stringify(asJson(summary, schema))}\n` : asText(summary, schema));
 }
 
-function asJson(summary: LogSummary, { tables, events }: StoreSchema): unknown {
+function asJson(summary: LogSummary, schema: StoreSchema): unknown {
   const { files, ...rest } = summary;
   return {
     ...rest,
     bytes: sizeOf(summary),
-    tables: tables.map(({ name, primaryKey, row }) => ({
-      name,
-      primaryKey,
-      fields: fieldsOf(row).map((field) => field.name),
-    })),
-    events: events.map(({ name }) => name),
+    ...schemaJson(schema),
     files: files.map(({ kind, file, offset, bytes, format }) => ({ kind, file, offset, bytes, format })),
   };
 }
 
-function asText(summary: LogSummary, { tables, events }: StoreSchema): string {
+function asText(summary: LogSummary, schema: StoreSchema): string {
   const { dir, files, floor, head } = summary;
   const segments = files.filter(({ kind }) => kind === 'segment');
   const snapshots = files.length - segments.length;
@@ -42,13 +44,7 @@ function asText(summary: LogSummary, { tables, events }: StoreSchema): string {
     `batches  ${head < floor ? `none after ${head}` : `${floor} to ${head}`}`,
     `writer   ${writerText(summary.writer, summary.isClean)}`,
     ...faults.map(({ file, fault }) => `damaged  ${file} ${printable(fault!)}: run "memoir verify ${dir}"`),
-    ...tables.map(({ name, primaryKey, row }) => {
-      const fields = fieldsOf(row).map((field) =>
-        primaryKey.includes(field.name) ? `${field.name} (key)` : field.name,
-      );
-      return `table    ${printable(`${name}: ${fields.join(', ')}`)}`;
-    }),
-    ...events.map(({ name }) => `event    ${printable(name)}`),
+    ...schemaLines(schema),
   ];
   return `${lines.join('\n')}\n`;
 }
@@ -60,8 +56,4 @@ export function writerText(writer: LogWriter | undefined, isClean: boolean): str
   const owner = `process ${pid} on ${printable(host)}`;
   if (isRunning === undefined) return `${owner}; "memoir lock" finds out whether it runs`;
   return isRunning ? owner : `none; ${owner} ended without closing the log, which is recovered when it is next opened`;
-}
-
-function countOf(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`;
 }

@@ -3,9 +3,12 @@ import { setTimeout } from 'node:timers/promises';
 import { fileLog, type LogSummary } from 'memoir/log/file';
 
 import { inspectFolder } from '../data/folder.js';
+import { locate, type DataOptions } from '../data/locate.js';
 import { printable, type Terminal } from '../output/terminal.js';
+import { lockPostgres } from '../postgres/lock.js';
+import { PostgresLog } from '../postgres/postgres-log.js';
 
-interface Options {
+interface Options extends DataOptions {
   readonly takeOver?: boolean;
   readonly json?: boolean;
 }
@@ -15,9 +18,12 @@ const HEARTBEATS_MS = 2500;
 
 export async function runLock(
   terminal: Terminal,
-  dir: string,
-  { takeOver = false, json = false }: Options,
+  data: string,
+  { takeOver = false, json = false, ...options }: Options,
 ): Promise<void> {
+  const stored = await locate(data, options);
+  if (stored instanceof PostgresLog) return lockPostgres(terminal, stored, { takeOver, json });
+  const { dir } = stored;
   const { writer, isRunning } = await findWriter(dir);
   if (takeOver && writer !== undefined) await (await fileLog({ dir, takeOver }).open()).close();
   if (json)

@@ -1,21 +1,20 @@
 import { changesOf, ChangeJson, changeText, type AnyChange } from '../output/changes.js';
-import { Source, type AnyBatch } from '../data/source.js';
+import { Source, type SourceOptions, type AnyBatch } from '../data/source.js';
 import { LineWriter, printable, type Terminal } from '../output/terminal.js';
 import { shownText } from '../output/text-table.js';
 
-interface Options {
+interface Options extends SourceOptions {
   readonly from?: string;
   readonly last?: number;
   readonly limit?: number;
   readonly table?: string;
   readonly actor?: string;
   readonly follow?: boolean;
-  readonly definitions?: string;
   readonly json?: boolean;
 }
 
-export async function runLog(terminal: Terminal, dir: string, options: Options): Promise<void> {
-  const source = await Source.open(terminal, dir, options.definitions);
+export async function runLog(terminal: Terminal, data: string, options: Options): Promise<void> {
+  const source = await Source.open(terminal, data, options);
   if (options.table !== undefined) source.table(options.table);
   const json = new ChangeJson(source.schema);
   const lines = new LineWriter(terminal);

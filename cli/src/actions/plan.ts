@@ -1,12 +1,13 @@
 import type { ReleaseChange, ReleasePlan } from 'memoir';
 
-import { loadDefinitions } from '../data/definitions.js';
-import { inspectFolder } from '../data/folder.js';
+import { isBefore04, loadDefinitions } from '../data/definitions.js';
+import { locate, type DataOptions } from '../data/locate.js';
+import type { StoredLog } from '../data/stored-log.js';
 import { EXIT, Failure } from '../failure.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { printable, type Terminal } from '../output/terminal.js';
 
-interface Options {
+interface Options extends DataOptions {
   readonly definitions: string;
   readonly requireSafe?: boolean;
   readonly json?: boolean;
@@ -14,18 +15,20 @@ interface Options {
 
 export async function runPlan(
   terminal: Terminal,
-  dir: string,
-  { definitions, requireSafe = false, json = false }: Options,
+  data: string,
+  { definitions, requireSafe = false, json = false, ...options }: Options,
 ): Promise<void> {
-  const summary = await inspectFolder(dir);
+  const stored: StoredLog = await locate(data, options);
+  const summary = await stored.inspect();
   const { library, toPlan } = await loadDefinitions(definitions);
-  if (!('planRelease' in library.memoir))
+  if (isBefore04(library))
     throw new Failure(EXIT.usage, `${definitions} uses an older version of memoir, which cannot plan: update it`);
-  const { bytes } = new ReadProgress(terminal, `reading ${dir}`, summary);
-  const log = library.files.fileLog({ dir, onRead: bytes });
+  const { bytes } = new ReadProgress(terminal, `reading ${stored.label}`, summary.bytes);
+  const log = await stored.toRead(library, bytes);
   const plan = await library.memoir.planRelease({ ...toPlan, log, mode: 'production' });
   await terminal.write(json ? `${JSON.stringify(plan)}\n` : planText(plan));
-  if (plan.problems.length > 0) throw new Failure(EXIT.unreadable, `this release cannot read all data of ${dir}`);
+  if (plan.problems.length > 0)
+    throw new Failure(EXIT.unreadable, `this release cannot read all data of ${stored.label}`);
   if (requireSafe && (plan.goingBack !== 'safe' || plan.overlapping !== 'safe'))
     throw new Failure(EXIT.unsafe, `going back is ${plan.goingBack}, and overlapping is ${plan.overlapping}`);
 }

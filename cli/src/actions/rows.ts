@@ -2,21 +2,20 @@ import type { RowTest } from 'memoir/inspector';
 
 import { JsonValues } from '../output/json-values.js';
 import { fieldsOf, type Row } from '../data/schema.js';
-import { Source } from '../data/source.js';
+import { Source, type SourceOptions } from '../data/source.js';
 import { LineWriter, type Terminal } from '../output/terminal.js';
 import { printTable, textOf } from '../output/text-table.js';
 import { parseWhere } from '../options/where.js';
 
-interface Options {
+interface Options extends SourceOptions {
   readonly where?: string;
   readonly at?: string;
   readonly limit?: number;
-  readonly definitions?: string;
   readonly json?: boolean;
 }
 
-export async function runRows(terminal: Terminal, dir: string, name: string, options: Options): Promise<void> {
-  const source = await Source.open(terminal, dir, options.definitions);
+export async function runRows(terminal: Terminal, data: string, name: string, options: Options): Promise<void> {
+  const source = await Source.open(terminal, data, options);
   const { row } = source.table(name);
   const columns = fieldsOf(row).map((field) => field.name);
   const condition = options.where === undefined ? () => true : parseWhere(options.where, columns);

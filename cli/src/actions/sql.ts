@@ -1,4 +1,4 @@
-import { Source } from '../data/source.js';
+import { Source, type SourceOptions } from '../data/source.js';
 import { EXIT, Failure } from '../failure.js';
 import { LineWriter, type Terminal } from '../output/terminal.js';
 import { printTable, textOf } from '../output/text-table.js';
@@ -6,15 +6,14 @@ import { jsonRow } from '../sql/json-row.js';
 import { LIMITS } from '../sql/limits.js';
 import { prepare } from '../sql/prepare.js';
 
-interface Options {
+interface Options extends SourceOptions {
   readonly at?: string;
   readonly maxSteps?: number;
-  readonly definitions?: string;
   readonly json?: boolean;
 }
 
-export async function runSql(terminal: Terminal, dir: string, statement: string, options: Options): Promise<void> {
-  const source = await Source.open(terminal, dir, options.definitions);
+export async function runSql(terminal: Terminal, data: string, statement: string, options: Options): Promise<void> {
+  const source = await Source.open(terminal, data, options);
   const prepared = await prepare(statement === '-' ? await readStatement(terminal) : statement, source.schema.tables);
   const at = options.at === undefined ? undefined : await source.offsetAt(options.at);
   await source.view(at, async (view) => {

@@ -5,52 +5,54 @@ import { inspector, serveInspector, type InspectorHandler, type SqlRunner } from
 
 import { failureOf } from '../error-report.js';
 import { isMemoirError } from '../failure.js';
-import { inspectFolder, storedSchema } from '../data/folder.js';
-import { Source } from '../data/source.js';
+import { storedSchema } from '../data/schema.js';
+import type { Contents, StoredLog } from '../data/stored-log.js';
+import { Source, type SourceOptions } from '../data/source.js';
 import type { Terminal } from '../output/terminal.js';
 
-/** Time between two looks at the schema of the files, in ms. */
+/** Time between two looks at the schema of the log, in ms. */
 const LOOK_MS = 2000;
 
-interface Options {
+interface Options extends SourceOptions {
   readonly port?: number;
   readonly keep?: number;
-  readonly definitions?: string;
 }
 
-export async function runStudio(terminal: Terminal, dir: string, options: Options): Promise<void> {
-  const folder = await FollowedFolder.open(terminal, dir, options);
+export async function runStudio(terminal: Terminal, data: string, options: Options): Promise<void> {
+  const log = await FollowedLog.open(terminal, data, options);
   try {
-    await using server = await serveInspector((request, response) => folder.handler(request, response), options);
+    await using server = await serveInspector((request, response) => log.handler(request, response), options);
     await terminal.write(`${server.url}\n`);
     terminal.warn('memoir: open this address; it works until you press Ctrl+C');
-    await folder.follow(terminal.signal);
+    await log.follow(terminal.signal);
   } finally {
-    await folder.close();
+    await log.close();
   }
 }
 
 /**
- * Opens a folder again when its program has changed the schema, since a store reads by one schema only, and when it was
+ * Opens a log again when its program has changed the schema, since a store reads by one schema only, and when it was
  * replaced, for example by a backup.
  */
-class FollowedFolder {
+class FollowedLog {
   handler: InspectorHandler;
   readonly #terminal: Terminal;
-  readonly #dir: string;
+  readonly #data: string;
+  readonly #stored: StoredLog;
   readonly #options: Options;
   #store: FollowingStore<Tables>;
   #schema: string;
 
-  private constructor(terminal: Terminal, dir: string, options: Options, opened: Opened) {
+  private constructor(terminal: Terminal, data: string, options: Options, opened: Opened) {
     this.#terminal = terminal;
-    this.#dir = dir;
+    this.#data = data;
+    this.#stored = opened.stored;
     this.#options = options;
     ({ handler: this.handler, store: this.#store, schema: this.#schema } = opened);
   }
 
-  static async open(terminal: Terminal, dir: string, options: Options): Promise<FollowedFolder> {
-    return new FollowedFolder(terminal, dir, options, await openFolder(terminal, dir, options));
+  static async open(terminal: Terminal, data: string, options: Options): Promise<FollowedLog> {
+    return new FollowedLog(terminal, data, options, await openLog(terminal, data, options));
   }
 
   /** Runs until the signal is aborted. */
@@ -58,7 +60,7 @@ class FollowedFolder {
     let problem = '';
     while (await hasPassed(LOOK_MS, signal)) {
       try {
-        const hasChanged = schemaText(await inspectFolder(this.#dir)) !== this.#schema;
+        const hasChanged = schemaText(await this.#stored.inspect()) !== this.#schema;
         if (hasChanged || (await hasEnded(this.#store))) await this.#openAgain();
         problem = '';
       } catch (error) {
@@ -75,7 +77,7 @@ class FollowedFolder {
 
   async #openAgain(): Promise<void> {
     const previous = this.#store;
-    const opened = await openFolder(this.#terminal, this.#dir, this.#options);
+    const opened = await openLog(this.#terminal, this.#data, this.#options);
     ({ handler: this.handler, store: this.#store, schema: this.#schema } = opened);
     await previous.close();
   }
@@ -86,31 +88,33 @@ async function hasPassed(ms: number, signal: AbortSignal): Promise<boolean> {
   return setTimeout(ms, true, { signal }).catch(() => false);
 }
 
-/** True if a store has stopped following its folder. */
+/** True if a store has stopped following its log. */
 async function hasEnded(store: FollowingStore<Tables>): Promise<boolean> {
   const isClosed = (error: unknown): boolean => isMemoirError(error) && error.code === 'StoreClosed';
   return store.waitFor(store.head + 1, { signal: AbortSignal.abort() }).then(() => false, isClosed);
 }
 
 interface Opened {
+  readonly stored: StoredLog;
   readonly handler: InspectorHandler;
   readonly store: FollowingStore<Tables>;
-  /** The schemas of the files. */
+  /** The schemas of the log. */
   readonly schema: string;
 }
 
-async function openFolder(terminal: Terminal, dir: string, { keep, definitions }: Options): Promise<Opened> {
-  const source = await Source.open(terminal, dir, definitions);
-  const store = await source.follow(keep);
+async function openLog(terminal: Terminal, data: string, options: Options): Promise<Opened> {
+  const source = await Source.open(terminal, data, options);
+  const store = await source.follow(options.keep);
   terminal.progress('');
   const sql: SqlRunner = async (text, view) => {
     const { prepare } = await import('../sql/prepare.js');
     const prepared = await prepare(text, source.schema.tables);
     return { columns: prepared.columns.map(({ name }) => name), rows: prepared.rows(view) };
   };
-  return { store, handler: inspector(store, { title: dir, sql }), schema: schemaText(source.summary) };
+  const { stored } = source;
+  return { stored, store, handler: inspector(store, { title: stored.label, sql }), schema: schemaText(source.summary) };
 }
 
-function schemaText(summary: Parameters<typeof storedSchema>[0]): string {
-  return JSON.stringify(storedSchema(summary));
+function schemaText({ schemas }: Contents): string {
+  return JSON.stringify(storedSchema(schemas));
 }

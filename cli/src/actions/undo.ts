@@ -1,12 +1,12 @@
-import { askProgram, type ControlAnswer } from 'memoir/control';
+import type { ControlAnswer } from 'memoir/control';
 
 import { loadDefinitions } from '../data/definitions.js';
 import { EXIT, Failure } from '../failure.js';
-import { inspectFolder } from '../data/folder.js';
-import { openToWrite } from '../data/open-to-write.js';
+import { locate, type DataOptions } from '../data/locate.js';
+import type { StoredLog } from '../data/stored-log.js';
 import type { Terminal } from '../output/terminal.js';
 
-interface Options {
+interface Options extends DataOptions {
   readonly definitions?: string;
   readonly json?: boolean;
 }
@@ -15,13 +15,14 @@ const META = { actor: 'memoir undo' };
 
 export async function runUndo(
   terminal: Terminal,
-  dir: string,
+  data: string,
   offset: number,
-  { definitions, json = false }: Options,
+  { definitions, json = false, ...options }: Options,
 ): Promise<void> {
-  await inspectFolder(dir);
+  const stored = await locate(data, options);
+  await stored.inspect();
   const request = { kind: 'undo', offset, meta: META } as const;
-  const undone = (await askProgram(dir, request)) ?? (await undoInFolder(dir, offset, definitions));
+  const undone = (await stored.askProgram(request)) ?? (await undoInLog(stored, offset, definitions));
   const rows = `${undone.changes} ${undone.changes === 1 ? 'row' : 'rows'}`;
   const text = json
     ? JSON.stringify({ undoes: offset, ...undone })
@@ -29,14 +30,14 @@ export async function runUndo(
   await terminal.write(`${text}\n`);
 }
 
-async function undoInFolder(dir: string, offset: number, module: string | undefined): Promise<ControlAnswer> {
+async function undoInLog(stored: StoredLog, offset: number, module: string | undefined): Promise<ControlAnswer> {
   if (module === undefined)
     throw new Failure(
       EXIT.usage,
-      `no program takes commands for ${dir}, so this one needs --definitions with what the program passes to openStore`,
+      `no program takes commands for ${stored.label}, so this one needs --definitions with what the program ` +
+        'passes to openStore',
     );
-  const { library, toWrite } = await loadDefinitions(module);
-  const store = await openToWrite(library, toWrite, dir);
+  const store = await stored.openToWrite(await loadDefinitions(module));
   try {
     const undone = await store.undo(offset, { meta: META });
     return { offset: undone.offset, changes: undone.changes.length };

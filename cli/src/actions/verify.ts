@@ -2,16 +2,24 @@ import { fileLog, type LogReport } from 'memoir/log/file';
 
 import { EXIT, Failure } from '../failure.js';
 import { inspectFolder } from '../data/folder.js';
+import { locate, type DataOptions } from '../data/locate.js';
+import { sizeOf } from '../output/byte-size.js';
+import { rangeText } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { printable, type Terminal } from '../output/terminal.js';
+import { verifyPostgres } from '../postgres/damage.js';
+import { PostgresLog } from '../postgres/postgres-log.js';
 
 export async function runVerify(
   terminal: Terminal,
-  dir: string,
-  { json = false }: { readonly json?: boolean },
+  data: string,
+  { json = false, ...options }: DataOptions & { readonly json?: boolean },
 ): Promise<void> {
+  const stored = await locate(data, options);
+  if (stored instanceof PostgresLog) return verifyPostgres(terminal, stored, json);
+  const { dir } = stored;
   const summary = await inspectFolder(dir);
-  const { bytes } = new ReadProgress(terminal, `verifying ${dir}`, summary);
+  const { bytes } = new ReadProgress(terminal, `verifying ${dir}`, sizeOf(summary));
   const report = await fileLog({ dir, onRead: bytes }).verify();
   const isTorn = !report.isWhole && (await hasTornTail(dir, report));
   if (json) await terminal.write(`${JSON.stringify({ ...report, hasInterruptedAppend: isTorn })}\n`);
@@ -50,6 +58,6 @@ function reportText({ files, indexes = [], floor, head, lost, isWhole }: LogRepo
   }
   if (lost !== undefined)
     lines.push(`batches ${lost.from} to ${lost.to} are missing, but a snapshot has the state after`);
-  if (isWhole || isTorn) lines.push(`all intact: ${head < floor ? 'no batches' : `batches ${floor} to ${head}`}`);
+  if (isWhole || isTorn) lines.push(`all intact: ${rangeText({ floor, head })}`);
   return `${lines.map(printable).join('\n')}\n`;
 }

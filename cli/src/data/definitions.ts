@@ -12,7 +12,9 @@ import {
   type Tables,
   type Upgrade,
 } from 'memoir';
+import { avro } from 'memoir/avro';
 import * as files from 'memoir/log/file';
+import type * as postgres from 'memoir/log/postgres';
 
 import { EXIT, Failure } from '../failure.js';
 
@@ -20,6 +22,9 @@ import { EXIT, Failure } from '../failure.js';
 export interface Library {
   readonly memoir: typeof memoir;
   readonly files: typeof files;
+  readonly avro: typeof avro;
+  /** Rejects if `pg` is not installed. */
+  loadPostgres(): Promise<typeof postgres>;
 }
 
 /** What `openStore` needs to read a log. */
@@ -37,22 +42,25 @@ export interface WriteDefinitions extends Definitions {
   /** Of the whole store. Those of tables are in their definitions. */
   readonly limits?: NonNullable<StoreOptions<Tables>['limits']>;
   readonly rowBytesMax?: number;
+  readonly timers?: 'manual';
 }
 
-export const OWN_LIBRARY: Library = { memoir, files };
+export const OWN_LIBRARY: Library = { memoir, files, avro, loadPostgres: () => import('memoir/log/postgres') };
 
 const NAMES = ['tables', 'events', 'projections', 'migrate'] as const;
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
 /** What else decides how a release opens a log. */
 const NAMES_TO_PLAN = ['drop', 'effects', 'streamsAsState'] as const;
 
-/** Loads the definitions that a module of the program exports, with its copy of memoir. */
-export async function loadDefinitions(path: string): Promise<{
+/** The definitions that a module of the program exports, with its copy of memoir. */
+export interface Program {
   readonly library: Library;
   readonly definitions: Definitions;
   readonly toWrite: WriteDefinitions;
   readonly toPlan: WriteDefinitions;
-}> {
+}
+
+export async function loadDefinitions(path: string): Promise<Program> {
   const file = resolve(path);
   const module = await importFile<Readonly<Record<string, unknown>>>(file).catch((error: unknown) => {
     const message = messageOf(error);
@@ -71,8 +79,19 @@ export async function loadDefinitions(path: string): Promise<{
   const pick = (names: readonly string[]): object =>
     Object.fromEntries(names.filter((name) => exported[name] !== undefined).map((name) => [name, exported[name]]));
   const definitions = pick(NAMES) as Definitions;
-  const toWrite = { ...definitions, ...pick(NAMES_TO_WRITE) };
-  return { library: await libraryFor(file), definitions, toWrite, toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) } };
+  const library = await libraryFor(file);
+  // Timers are for the program to fire, with its effects.
+  const toWrite = {
+    ...definitions,
+    ...pick(NAMES_TO_WRITE),
+    ...(!isBefore04(library) && { timers: 'manual' as const }),
+  };
+  return { library, definitions, toWrite, toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) } };
+}
+
+/** True for a copy of memoir from before version 0.4, which has neither releases nor timers. */
+export function isBefore04(library: Library): boolean {
+  return !('planRelease' in library.memoir);
 }
 
 async function libraryFor(file: string): Promise<Library> {
@@ -83,7 +102,12 @@ async function libraryFor(file: string): Promise<Library> {
   } catch {
     return OWN_LIBRARY;
   }
-  return { memoir: await importFile<typeof memoir>(paths[0]), files: await importFile<typeof files>(paths[1]) };
+  return {
+    memoir: await importFile<typeof memoir>(paths[0]),
+    files: await importFile<typeof files>(paths[1]),
+    avro: (await importFile<Pick<Library, 'avro'>>(require.resolve('memoir/avro'))).avro,
+    loadPostgres: () => importFile(require.resolve('memoir/log/postgres')),
+  };
 }
 
 async function importFile<A>(path: string): Promise<A> {

@@ -1,13 +1,56 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { describeSchema, storedDefinitions } from 'memoir';
+import { askProgram, type ControlAnswer, type ControlRequest } from 'memoir/control';
 import { fileLog, type LogSummary } from 'memoir/log/file';
 
-import { EXIT, Failure } from '../failure.js';
-import { parseSchema, type StoreSchema } from './schema.js';
+import { EXIT, Failure, isMemoirError } from '../failure.js';
+import { sizeOf } from '../output/byte-size.js';
+import type { Library, Program } from './definitions.js';
+import type { Contents, ReadablePlan, StoredLog, WritingStore } from './stored-log.js';
 
 const DATA_FILE = /^(log|snapshot)-\d{16}\.avro$/;
+
+/** A data folder. */
+export class Folder implements StoredLog {
+  readonly label: string;
+  readonly dir: string;
+
+  constructor(dir: string) {
+    this.label = dir;
+    this.dir = dir;
+  }
+
+  async inspect(): Promise<Contents> {
+    const summary = await inspectFolder(this.dir);
+    return { floor: summary.floor, head: summary.head, schemas: filesWithSchemas(summary), bytes: sizeOf(summary) };
+  }
+
+  async isMissing(): Promise<boolean> {
+    return (await readdir(this.dir).catch(() => [])).length === 0;
+  }
+
+  toRead({ files }: Library, onRead?: (bytes: number) => void): Promise<ReadablePlan> {
+    return Promise.resolve(files.fileLog({ dir: this.dir, ...(onRead && { onRead }) }));
+  }
+
+  askProgram(request: ControlRequest): Promise<ControlAnswer | undefined> {
+    return askProgram(this.dir, request);
+  }
+
+  async openToWrite({ library, toWrite }: Program): Promise<WritingStore> {
+    // A store deletes old batches when it saves a snapshot, and only the program knows how many it keeps.
+    const log = library.files.fileLog({ dir: this.dir, snapshotEvery: { batches: Number.MAX_SAFE_INTEGER } });
+    try {
+      return await library.memoir.openStore({ ...toWrite, log, mode: 'production' });
+    } catch (error) {
+      if (!isMemoirError(error) || error.code !== 'LogLocked') throw error;
+      const found = error.message.replace(/: close it there.*$/s, '');
+      const advice = 'stop that program, or let it call openControlSocket from memoir/control, and repeat the command';
+      throw new Failure(EXIT.locked, `${found}: ${advice}`);
+    }
+  }
+}
 
 /** Tells what a data folder holds. Fails with a sentence if it is another folder, or if a newer version wrote it. */
 export async function inspectFolder(dir: string): Promise<LogSummary> {
@@ -46,15 +89,4 @@ export function filesWithSchemas({ files }: LogSummary): LogSummary['files'] {
     if (file.schema !== undefined && !distinct.has(text)) distinct.set(text, file);
   }
   return [...distinct.values()];
-}
-
-/** One schema for all files. If none fits them, because the key of a table has changed, it is the newest one. */
-export function storedSchema(summary: LogSummary): StoreSchema {
-  const files = filesWithSchemas(summary);
-  if (files.length === 0) return { tables: [], events: [] };
-  try {
-    return parseSchema(describeSchema(storedDefinitions(files)));
-  } catch {
-    return parseSchema(files.at(-1)!.schema!);
-  }
 }

@@ -1,4 +1,6 @@
-import type { ByteCodec } from 'memoir';
+import { describeSchema, storedDefinitions, type ByteCodec } from 'memoir';
+
+import type { StoredSchemaText } from './stored-log.js';
 
 /** The structure of stored values; docs/format.md describes each kind. */
 export type Shape = Parameters<ByteCodec['coder']>[0];
@@ -28,6 +30,16 @@ export interface StoreSchema {
 export function parseSchema(text: string): StoreSchema {
   const data = JSON.parse(text) as readonly TableSchema[] | StoreSchema;
   return 'tables' in data ? data : { tables: data, events: [] };
+}
+
+/** One schema for a whole log. If none fits it, because the key of a table has changed, it is the newest one. */
+export function storedSchema(schemas: readonly StoredSchemaText[]): StoreSchema {
+  if (schemas.length === 0) return { tables: [], events: [] };
+  try {
+    return parseSchema(describeSchema(storedDefinitions(schemas)));
+  } catch {
+    return parseSchema(schemas.at(-1)!.schema!);
+  }
 }
 
 /** The fields of a row. Those of a union are the optional fields of all its forms, with the shapes of all. */

@@ -7,24 +7,29 @@ import {
   type RowChange,
   type Tables,
 } from 'memoir';
-import type { FileLogPlan, LogSummary } from 'memoir/log/file';
 
 import { loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
 import { EXIT, Failure } from '../failure.js';
-import { filesWithSchemas, inspectFolder, storedSchema } from './folder.js';
+import { locate, type DataOptions } from './locate.js';
+import type { Contents, ReadablePlan, StoredLog } from './stored-log.js';
 import { withHistory } from './log-with-history.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { offsetAtTime } from './offset-at-time.js';
-import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
+import { parseSchema, storedSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { timeOf } from '../options/time.js';
 
 export type AnyBatch = Batch<Tables, Events>;
 
-/** A data folder to read, with the definitions to read it by: those in its files, or the program's. */
+export interface SourceOptions extends DataOptions {
+  /** The module with the program's definitions. */
+  readonly definitions?: string;
+}
+
+/** A log to read, with the definitions to read it by: those that it has stored, or the program's. */
 export class Source {
-  readonly dir: string;
-  readonly summary: LogSummary;
+  readonly stored: StoredLog;
+  readonly summary: Contents;
   readonly schema: StoreSchema;
   readonly #terminal: Terminal;
   readonly #library: Library;
@@ -32,10 +37,11 @@ export class Source {
 
   private constructor(
     terminal: Terminal,
-    summary: LogSummary,
+    stored: StoredLog,
+    summary: Contents,
     { library, definitions }: { readonly library: Library; readonly definitions: Definitions },
   ) {
-    this.dir = summary.dir;
+    this.stored = stored;
     this.summary = summary;
     this.#terminal = terminal;
     this.#library = library;
@@ -44,15 +50,16 @@ export class Source {
     this.schema = { tables: [...tables, ...derivedTables(summary, tables)], events };
   }
 
-  /** @param program the module with the program's definitions */
-  static async open(terminal: Terminal, dir: string, program: string | undefined): Promise<Source> {
-    const summary = await inspectFolder(dir);
-    const files = filesWithSchemas(summary);
-    if (files.length === 0) throw new Failure(EXIT.unreadable, `${dir} has no batches yet`);
+  static async open(terminal: Terminal, data: string, options: SourceOptions): Promise<Source> {
+    const program = options.definitions;
+    const stored = await locate(data, options);
+    const summary = await stored.inspect();
+    if (summary.schemas.length === 0) throw new Failure(EXIT.unreadable, `${stored.label} has no batches yet`);
     if (program === undefined) warnOfMigrations(terminal, summary);
-    const own = (): Definitions => OWN_LIBRARY.memoir.storedDefinitions(files);
+    const own = (): Definitions => OWN_LIBRARY.memoir.storedDefinitions(summary.schemas);
     return new Source(
       terminal,
+      stored,
       summary,
       program === undefined ? { library: OWN_LIBRARY, definitions: own() } : await loadDefinitions(program),
     );
@@ -65,7 +72,7 @@ export class Source {
     if (found !== undefined) return found;
     throw new Failure(
       EXIT.usage,
-      `${this.dir} has no table ${name}: it has ${tables.map((one) => one.name).join(', ')}`,
+      `${this.stored.label} has no table ${name}: it has ${tables.map((one) => one.name).join(', ')}`,
     );
   }
 
@@ -76,7 +83,7 @@ export class Source {
     undefined
   > {
     // Other reads end with the process: part of an answer would look like all of it.
-    const log = this.#log(!follow);
+    const log = await this.#log(!follow);
     const options = {
       ...this.#definitions,
       log,
@@ -89,7 +96,7 @@ export class Source {
 
   /** Calls `use` with the state after a batch; by default, after the newest. */
   async view<A>(at: number | undefined, use: (view: object) => Promise<A>): Promise<A> {
-    return this.#reading((store) => use(at === undefined ? store.now() : store.asOf(at)));
+    return this.#reading(async (store) => use(at === undefined ? store.now() : await store.asOfAsync(at)));
   }
 
   /** Calls `use` with the rows of a table after a batch; by default, after the newest. */
@@ -103,24 +110,24 @@ export class Source {
 
   /** All changes of a row, oldest first. */
   async history(table: string, key: unknown): Promise<readonly RowChange<Row>[]> {
-    return this.#reading((store) => store.history(table, key as never) as readonly RowChange<Row>[]);
+    return this.#reading(async (store) => (await store.historyAsync(table, key as never)) as readonly RowChange<Row>[]);
   }
 
   /**
-   * A store that follows the folder.
+   * A store that follows the log.
    *
    * @param batches limits it to this many of the newest batches, whose states it then has in memory
    */
   async follow(batches: number | undefined): Promise<FollowingStore<Tables>> {
-    if (batches === undefined) return this.#openStore({ log: this.#log(true) });
-    return this.#openStore({ log: withHistory(this.#log(true), batches), keep: { batches } });
+    if (batches === undefined) return this.#openStore({ log: await this.#log(true) });
+    return this.#openStore({ log: withHistory(await this.#log(true), batches), keep: { batches } });
   }
 
   /** The offset that the user means: itself, or that of the last batch until a time. */
   async offsetAt(point: string): Promise<number> {
     if (/^\d+$/.test(point)) return Number(point);
     const time = parseTime(point);
-    const log = await this.#log(true).follow();
+    const log = await (await this.#log(true)).follow();
     try {
       return await offsetAtTime(log, time);
     } finally {
@@ -147,21 +154,21 @@ export class Source {
     });
   }
 
-  #log(hasProgress: boolean): FileLogPlan {
-    const { bytes } = new ReadProgress(this.#terminal, `reading ${this.dir}`, this.summary);
-    return this.#library.files.fileLog({ dir: this.dir, ...(hasProgress && { onRead: bytes }) });
+  #log(hasProgress: boolean): Promise<ReadablePlan> {
+    const { bytes } = new ReadProgress(this.#terminal, `reading ${this.stored.label}`, this.summary.bytes);
+    return this.stored.toRead(this.#library, hasProgress ? bytes : undefined);
   }
 }
 
 type TablesOfRows = Readonly<Record<string, { scan(): Iterable<Row> } | undefined>>;
 
 /** Only the program has the steps. */
-function warnOfMigrations(terminal: Terminal, summary: LogSummary): void {
+function warnOfMigrations(terminal: Terminal, summary: Contents): void {
   const all = ({ tables, events }: StoreSchema): readonly RowSchema[] => [...tables, ...events];
-  const oldest = all(parseSchema(filesWithSchemas(summary)[0]!.schema!));
+  const oldest = all(parseSchema(summary.schemas[0]!.schema!));
   const isMigrated = ({ name, version }: RowSchema): boolean =>
     version > (oldest.find((one) => one.name === name)?.version ?? 1);
-  const names = all(storedSchema(summary))
+  const names = all(storedSchema(summary.schemas))
     .filter(isMigrated)
     .map(({ name }) => name);
   if (names.length === 0) return;
@@ -170,8 +177,8 @@ function warnOfMigrations(terminal: Terminal, summary: LogSummary): void {
 }
 
 /** The tables of projections, which a program's own definitions describe only in the files. */
-function derivedTables(summary: LogSummary, known: readonly TableSchema[]): readonly TableSchema[] {
-  return storedSchema(summary).tables.filter(({ name }) => !known.some((table) => table.name === name));
+function derivedTables(summary: Contents, known: readonly TableSchema[]): readonly TableSchema[] {
+  return storedSchema(summary.schemas).tables.filter(({ name }) => !known.some((table) => table.name === name));
 }
 
 function parseTime(text: string): number {

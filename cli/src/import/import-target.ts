@@ -1,14 +1,13 @@
 import type { AnyStore, Events, Tables } from 'memoir';
-import { askProgram } from 'memoir/control';
 
-import type { Library, WriteDefinitions } from '../data/definitions.js';
+import type { Program } from '../data/definitions.js';
 import { EXIT, Failure } from '../failure.js';
-import { openToWrite } from '../data/open-to-write.js';
+import type { StoredLog } from '../data/stored-log.js';
 import type { TableSchema } from '../data/schema.js';
 import type { GivenRow } from './input-rows.js';
 import { keyOf, writeRows, type OnConflict } from './row-writer.js';
 
-/** Where an import writes to: the data folder, or the program that has it open. */
+/** Where an import writes to: the log, or the program that has it open. */
 interface ImportTarget {
   /** What to check the rows on before; undefined for a program, which must not wait for a check of all rows. */
   readonly checked: Pick<AnyStore<Tables, Events>, 'with'> | undefined;
@@ -18,17 +17,16 @@ interface ImportTarget {
 }
 
 interface TargetParts {
-  readonly library: Library;
-  readonly definitions: WriteDefinitions;
-  readonly dir: string;
+  readonly program: Program;
+  readonly stored: StoredLog;
   readonly table: TableSchema;
   readonly onConflict: OnConflict;
 }
 
 export async function openTarget(parts: TargetParts): Promise<ImportTarget> {
-  const { library, definitions, dir, table, onConflict } = parts;
-  if ((await askProgram(dir, { kind: 'ping' })) === undefined) {
-    const store = await openToWrite(library, definitions, dir);
+  const { program, stored, table, onConflict } = parts;
+  if ((await stored.askProgram({ kind: 'ping' })) === undefined) {
+    const store = await stored.openToWrite(program);
     return {
       checked: store,
       write: (rows, meta) => store.transact((tx) => writeRows(tx, table, rows, onConflict), { meta }),
@@ -39,7 +37,7 @@ export async function openTarget(parts: TargetParts): Promise<ImportTarget> {
     checked: undefined,
     async write(given, meta) {
       const rows = given.map(({ row }) => ({ key: keyOf(table, row), row }));
-      if ((await askProgram(dir, { kind: 'write', table: table.name, rows, onConflict, meta })) === undefined)
+      if ((await stored.askProgram({ kind: 'write', table: table.name, rows, onConflict, meta })) === undefined)
         throw new Failure(EXIT.failed, 'the program has ended: repeat the command, and the import goes on from there');
     },
     close: () => Promise.resolve(),

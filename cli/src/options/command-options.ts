@@ -9,6 +9,10 @@ export function definitionsOption(): Option {
   return new Option('--definitions <module>', "the program's definitions, which know what it has renamed or migrated");
 }
 
+export function controlOption(): Option {
+  return new Option('--control <dir>', "with a URL: the folder of the running program's control socket");
+}
+
 export function countOption(flags: string, description: string): Option {
   return new Option(flags, description).argParser(parseCount);
 }

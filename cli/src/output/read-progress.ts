@@ -1,10 +1,10 @@
-import { formatBytes, sizeOf, type Files } from './byte-size.js';
+import { formatBytes } from './byte-size.js';
 import type { Terminal } from './terminal.js';
 
 /** Work that takes less time than this, in ms, shows no progress, and between two lines passes as much. */
 const INTERVAL_MS = 200;
 
-/** Shows how much of a folder has been read. */
+/** Shows how much of a log has been read. */
 export class ReadProgress {
   readonly #terminal: Terminal;
   readonly #what: string;
@@ -12,10 +12,11 @@ export class ReadProgress {
   #done = 0;
   #shownAt = performance.now();
 
-  constructor(terminal: Terminal, what: string, summary: Files) {
+  /** @param total its size in bytes, if that is known */
+  constructor(terminal: Terminal, what: string, total = 0) {
     this.#terminal = terminal;
     this.#what = what;
-    this.#total = sizeOf(summary);
+    this.#total = total;
   }
 
   /** To be called after each read. */

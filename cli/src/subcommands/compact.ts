@@ -8,9 +8,10 @@ export function compactCommand(terminal: Terminal): Command {
   return new Command('compact')
     .description(
       'Delete old batches to free disk space. Rows stay as they are, but older states are gone. ' +
-        'Only whole files from before the two newest snapshots are deleted. Stop the program first.',
+        'Only whole files or blocks from before the two newest snapshots are deleted. For a folder, stop the ' +
+        'program first.',
     )
-    .argument('<data>', 'the data folder')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .addOption(countOption('--keep <batches>', 'how many of the newest batches to keep').makeOptionMandatory())
     .option('--definitions <module>', "the program's definitions, to save a new snapshot: then more can be deleted")
     .addOption(jsonOption())

@@ -7,7 +7,7 @@ import type { Terminal } from '../output/terminal.js';
 export function diffCommand(terminal: Terminal): Command {
   return new Command('diff')
     .description('Print what differs between two states: each row that was inserted, updated or deleted.')
-    .argument('<data>', 'the data folder')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<from>', 'the offset or time of the first state')
     .argument('[to]', 'the offset or time of the second one; by default, the newest state')
     .option('--table <name>', 'only rows of this table')

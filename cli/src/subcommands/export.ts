@@ -10,7 +10,7 @@ export function exportCommand(terminal: Terminal): Command {
       'Write a table to standard output. Text that a spreadsheet would run as a formula gets a single quote in ' +
         'front, which "import" removes.',
     )
-    .argument('<data>', 'the data folder')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<table>', 'the name of the table')
     .addOption(new Option('--format <format>', 'the format').choices(['csv', 'ndjson', 'json']).default('csv'))
     .option('--at <offset|time>', 'the rows after this batch, or at this time')

@@ -7,7 +7,7 @@ import type { Terminal } from '../output/terminal.js';
 export function historyCommand(terminal: Terminal): Command {
   return new Command('history')
     .description('Print all changes of a row, oldest first, with who made them.')
-    .argument('<data>', 'the data folder')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<table>', 'the name of the table')
     .argument('<key...>', 'the primary key, each part as an argument')
     .addOption(definitionsOption())

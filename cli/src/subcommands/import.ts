@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { examples, jsonOption } from '../options/command-options.js';
+import { controlOption, examples, jsonOption } from '../options/command-options.js';
 import { addReadingOptions } from '../import/reading-options.js';
 import type { Terminal } from '../output/terminal.js';
 
@@ -12,7 +12,7 @@ export function importCommand(terminal: Terminal): Command {
         'interrupted import goes on where it was when you repeat the command. While the program runs, it must have ' +
         'opened a control socket.',
     )
-    .argument('<data>', 'the data folder')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<table>', 'the name of the table')
     .argument('<file>', 'the file; - for standard input')
     .requiredOption(
@@ -26,9 +26,10 @@ export function importCommand(terminal: Terminal): Command {
         .default('refuse'),
     )
     .option('--skip-refused', 'import the other rows if some are refused')
-    .option('--create', 'create the data folder if it does not exist');
+    .option('--create', 'create the data folder or log if it does not exist');
   addReadingOptions(command);
   return command
+    .addOption(controlOption())
     .addOption(jsonOption())
     .addHelpText(
       'after',

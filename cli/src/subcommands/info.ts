@@ -6,13 +6,14 @@ import type { Terminal } from '../output/terminal.js';
 
 export function infoCommand(terminal: Terminal): Command {
   return new Command('info')
-    .description('Tell what a data folder holds: its size, batches and tables, and who writes to it.')
-    .argument('<data>', 'the data folder')
+    .description('Tell what a log holds: its size, batches and tables, and who writes to it.')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
       examples({
         'What is this folder?': 'memoir info ./data',
+        'A log in PostgreSQL': 'memoir info postgres://app@localhost/shop --log orders',
         'The offset of its newest batch, for a script': 'memoir info ./data --json | jq .head',
       }),
     )

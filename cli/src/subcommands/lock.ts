@@ -6,9 +6,9 @@ import type { Terminal } from '../output/terminal.js';
 
 export function lockCommand(terminal: Terminal): Command {
   return new Command('lock')
-    .description('Tell which process has a data folder open for writing; or take the folder from it.')
-    .argument('<data>', 'the data folder')
-    .option('--take-over', 'free the folder: its process can write no more, and loses nothing that it has acknowledged')
+    .description('Tell which process has a log open for writing; or take the log from it.')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
+    .option('--take-over', 'free the log: its process can write no more, and loses nothing that it has acknowledged')
     .addOption(jsonOption())
     .addHelpText(
       'after',

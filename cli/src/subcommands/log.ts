@@ -7,7 +7,7 @@ import type { Terminal } from '../output/terminal.js';
 export function logCommand(terminal: Terminal): Command {
   return new Command('log')
     .description('Print the batches of the log, oldest first: what was changed, when and by whom.')
-    .argument('<data>', 'the data folder')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .option('--from <offset|time>', 'begin with this batch, or with the first one after this time')
     .addOption(countOption('--last <batches>', 'begin so many batches before the end'))
     .addOption(countOption('--limit <batches>', 'at most so many batches'))

@@ -7,7 +7,7 @@ import type { Terminal } from '../output/terminal.js';
 export function planCommand(terminal: Terminal): Command {
   return new Command('plan')
     .description('Tell what a new release would change, and try it on the data. Changes nothing.')
-    .argument('<data>', 'the data folder')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .requiredOption('--definitions <module>', 'the definitions of the new release')
     .option('--require-safe', 'exit with 7 unless going back and overlapping are both safe')
     .addOption(jsonOption())

@@ -8,9 +8,9 @@ export function repairCommand(terminal: Terminal): Command {
   return new Command('repair')
     .description(
       'Keep the batches that are intact, up to the newest that can be reached, and move the rest to a folder beside ' +
-        'them. Stop the program first.',
+        'them. Stop the program first. In PostgreSQL, it only removes damaged snapshots.',
     )
-    .argument('<data>', 'the data folder')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .addOption(jsonOption())
     .addHelpText(
       'after',

@@ -12,7 +12,7 @@ A field within an object is "address.city". Put text with spaces in single quote
 export function rowsCommand(terminal: Terminal): Command {
   return new Command('rows')
     .description('Print the rows of a table, as they are or as they were.')
-    .argument('<data>', 'the data folder')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<table>', 'the name of the table')
     .option('--where <condition>', 'only rows for which this holds')
     .option('--at <offset|time>', 'the rows after this batch, or at this time')

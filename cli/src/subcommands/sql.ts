@@ -11,7 +11,7 @@ A field within an object is address.city. Put text and times in single quotes, a
 export function sqlCommand(terminal: Terminal): Command {
   return new Command('sql')
     .description('Answer a SELECT from the tables, as they are or as they were.')
-    .argument('<data>', 'the data folder')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<select>', 'the statement, or - to read it from standard input')
     .option('--at <offset|time>', 'the tables after this batch, or at this time')
     .addOption(countOption('--max-steps <steps>', 'the limit of work, about one step for each row that is read'))

@@ -6,8 +6,8 @@ import type { Terminal } from '../output/terminal.js';
 
 export function studioCommand(terminal: Terminal): Command {
   return new Command('studio')
-    .description('Show a data folder in the browser: tables at any moment, rows with their history, and the log.')
-    .argument('<data>', 'the data folder')
+    .description('Show a store in the browser: tables at any moment, rows with their history, and the log.')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .addOption(countOption('--port <port>', 'the port on 127.0.0.1 (default: a free one)'))
     .addOption(countOption('--keep <batches>', 'show only this many of the newest batches (default: all)'))
     .addOption(definitionsOption())

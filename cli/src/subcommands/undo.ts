@@ -1,7 +1,7 @@
 import { Command, InvalidArgumentError } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { examples, jsonOption } from '../options/command-options.js';
+import { controlOption, examples, jsonOption } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function undoCommand(terminal: Terminal): Command {
@@ -10,9 +10,10 @@ export function undoCommand(terminal: Terminal): Command {
       'Restore the rows that a batch has changed, in a new batch. Refused if one of them has changed since, or if ' +
         'the batch has events. While the program runs, it must have opened a control socket.',
     )
-    .argument('<data>', 'the data folder')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<offset>', 'the batch, as "memoir log" shows it', parseOffset)
     .option('--definitions <module>', "the program's definitions; not needed while it runs")
+    .addOption(controlOption())
     .addOption(jsonOption())
     .addHelpText(
       'after',

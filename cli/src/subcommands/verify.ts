@@ -6,8 +6,8 @@ import type { Terminal } from '../output/terminal.js';
 
 export function verifyCommand(terminal: Terminal): Command {
   return new Command('verify')
-    .description('Read all files and check every byte. Changes nothing. Exit code 4 means damage.')
-    .argument('<data>', 'the data folder')
+    .description('Read the whole log and check every byte. Changes nothing. Exit code 4 means damage.')
+    .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .addOption(jsonOption())
     .addHelpText(
       'after',

@@ -10,7 +10,8 @@ import { EffectLease } from './effect-lease.js';
 
 interface Sharing {
   readonly log: BlockLog;
-  readonly plan: SharedLogPlan;
+  /** The command line sets `runsEffects`: it writes as a process of the program's release, but delivers nothing. */
+  readonly plan: SharedLogPlan & { readonly runsEffects?: false };
   /** Tells whether this process writes. */
   readonly election: { readonly changes: Observable<{ readonly role: string }> };
 }
@@ -33,7 +34,7 @@ export function startSharedEffects(
   { log, plan, election }: Sharing,
 ): OutboxProcessor | undefined {
   const { outbox: reader } = parts;
-  if (reader === undefined) return undefined;
+  if (reader === undefined || plan.runsEffects === false) return undefined;
   const isShared = plan.writers === 'many';
   if (isShared) reader.outbox.process = log.process;
   const effects = startEffects(parts, writer, false)!;

@@ -1,0 +1,42 @@
+import type { DurableStore, Events, LogPlan, Tables } from 'memoir';
+import type { ControlAnswer, ControlRequest } from 'memoir/control';
+import type { FollowedLog } from 'memoir/log';
+
+import type { Library, Program } from './definitions.js';
+
+/** A schema that data of a log were written with, as `storedDefinitions` takes it. */
+export interface StoredSchemaText {
+  readonly schema?: string;
+  readonly history?: string;
+}
+
+export interface Contents {
+  readonly floor: number;
+  readonly head: number;
+  /** Oldest first; none if nothing was written yet. */
+  readonly schemas: readonly StoredSchemaText[];
+  /** The size of the log, if that is quick to find. */
+  readonly bytes?: number;
+}
+
+export interface ReadablePlan extends LogPlan {
+  follow(): Promise<FollowedLog>;
+}
+
+/** The data that a command works on: a folder, or a log in PostgreSQL. */
+export interface StoredLog {
+  /** What messages call it. It has no password. */
+  readonly label: string;
+  /** Changes nothing. Fails with a sentence if there is no such log. */
+  inspect(): Promise<Contents>;
+  /** Whether there is nothing in its place yet. */
+  isMissing(): Promise<boolean>;
+  /** For a read-only store. Call `inspect` first. @param onRead gets the size of each read, if the log tells it */
+  toRead(library: Library, onRead?: (bytes: number) => void): Promise<ReadablePlan>;
+  /** Opens a store that deletes no history. Fails if a program has the log for itself. */
+  openToWrite(program: Program): Promise<WritingStore>;
+  /** Sends a request to the control socket of the running program; undefined if there is none. */
+  askProgram(request: ControlRequest): Promise<ControlAnswer | undefined>;
+}
+
+export type WritingStore = DurableStore<Tables, Events>;

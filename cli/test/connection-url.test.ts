@@ -1,0 +1,53 @@
+import { join } from 'node:path';
+
+import { expect, it } from 'vitest';
+
+import { publicUrl } from '../src/postgres/connection-url.js';
+import { memoir, scratch } from './support/memoir.js';
+import { writeTasks } from './support/task-store.js';
+
+it.each([
+  ['postgres://app:secret@db:5433/shop?sslmode=require', 'postgres://app@db:5433/shop'],
+  ['postgresql://app:se@c:ret@[::1]/shop', 'postgresql://app@[::1]/shop'],
+  ['postgres:///shop?password=secret', 'postgres:///shop'],
+  ['postgres://', 'postgres://'],
+])('shows %s as %s', (url, shown) => {
+  expect(publicUrl(url)).toBe(shown);
+});
+
+it.each([
+  'postgres://app:12/secret@db/shop',
+  'postgres://app:12?secret@db/shop',
+  'postgres://app:a@secret#b@db/shop',
+  'postgres://app:secret/shop',
+  'postgres://db/shop&password=secret',
+])('refuses %s, in which the password has no clear end', (url) => {
+  expect(() => publicUrl(url)).toThrow(/^the URL is not valid(?!.*secret)/);
+});
+
+it.each([
+  'mysql://app:secret@db/shop',
+  'postgres:/app:secret@db/shop',
+  'app:secret@db/shop',
+  'jdbc:postgresql://db/shop?password=secret',
+  'host=db password=secret',
+])('does not repeat the password of %s, wherever it is given', async (address) => {
+  const dir = join(scratch(), 'data');
+  await writeTasks(dir);
+  for (const args of [
+    [address],
+    ['info', address],
+    ['info', dir, `--url=${address}`],
+    ['rows', dir, address],
+    ['undo', dir, address],
+    ['backup', dir, address],
+  ]) {
+    const { code, out, err } = await memoir(...args);
+    expect(code).toBe(2);
+    expect(out + err).not.toContain('secret');
+  }
+});
+
+it('refuses --log for a folder', async () => {
+  expect((await memoir('info', scratch(), '--log', 'orders')).err).toContain('--log needs a URL');
+});

@@ -1,0 +1,90 @@
+import { avro } from '../../../codecs/avro/avro-codec.js';
+import { MemoirError } from '../../../platform/errors.js';
+import type { ByteLog, ConsumerPosition, LogEntry, ReadableLog, WrittenSchema } from '../../byte-log.js';
+import { batchFormat } from '../../format/batch-schema.js';
+import { codecOf, schemaInNotes } from '../../format/schema-notes.js';
+import { missingStateError, readIntactSnapshot, usableSnapshots } from './verify-contents.js';
+
+/** A log as it was at one moment, whatever its program appends, compacts or erases afterwards. */
+export interface FrozenLog {
+  readonly log: ReadableLog;
+  readonly positions: readonly ConsumerPosition[];
+}
+
+/** Called with the size of each piece that was read. It can throw to stop the work. */
+export type OnRead = (bytes: number) => void;
+
+/** Entries are appended in groups of this size, in bytes. A read of one entry may load its whole group. */
+const GROUP_BYTES = 2 ** 15;
+
+/**
+ * Copies entries, schemas, snapshots and the positions of consumers, with one snapshot or group in memory at a time.
+ * What a store knows of its erasures is part of these. Indexes are derived, and the next writer builds them.
+ *
+ * @param to an empty log whose next offset is the floor of the source
+ * @throws (rejects) `Damaged`, `FormatUnknown`, `LogRefused`
+ */
+export async function copyContents(source: FrozenLog, to: ByteLog, onRead: OnRead): Promise<void> {
+  const from = source.log;
+  const snapshots = await usableSnapshots(from);
+  if (from.floor > 1 && snapshots.length === 0) throw missingStateError(from);
+  const schemas = new Map<string, WrittenSchema>();
+  for await (const group of inGroups(from.read(from.floor))) {
+    const { schema } = group[0]!;
+    if (!schemas.has(schema.fingerprint)) schemas.set(schema.fingerprint, withCurrentFrames(schema));
+    for (const entry of group) checkSize(entry, to);
+    const bodies = group.map(({ body }) => body);
+    onRead(bodies.reduce((sum, { length }) => sum + length, 0));
+    await to.append(bodies, schemas.get(schema.fingerprint)!);
+  }
+  // A release can be recorded without an entry.
+  const newest = await from.newestSchema?.();
+  if (newest !== undefined) await to.recordSchema?.(withCurrentFrames(newest));
+  for (const offset of snapshots) {
+    const bytes = await readIntactSnapshot(from, offset);
+    onRead(bytes.length);
+    await to.shelf.save(offset, asChunks(bytes));
+  }
+  if (source.positions.length > 0) await to.positions!.save(positionsFor(to.lineage, source));
+}
+
+/** The positions of consumers for a copy with another lineage. Those that were invalid stay so. */
+function positionsFor(lineage: string, { log, positions }: FrozenLog): readonly ConsumerPosition[] {
+  const isValid = (one: ConsumerPosition): boolean => one.lineage === log.lineage && one.offset <= log.head;
+  return positions.map((one) => (isValid(one) ? { ...one, lineage } : one));
+}
+
+/** The entries of a group have the same schema. */
+async function* inGroups(entries: AsyncIterable<LogEntry>): AsyncGenerator<readonly LogEntry[]> {
+  let group: LogEntry[] = [];
+  let bytes = 0;
+  for await (const entry of entries) {
+    const fits = bytes + entry.body.length <= GROUP_BYTES && entry.schema.fingerprint === group[0]?.schema.fingerprint;
+    if (!fits && group.length > 0) {
+      yield group;
+      group = [];
+      bytes = 0;
+    }
+    group.push(entry);
+    bytes += entry.body.length;
+  }
+  if (group.length > 0) yield group;
+}
+
+/** The Avro schema also describes the frame around a batch, which differs in format 1 and after an erasure. */
+function withCurrentFrames(schema: WrittenSchema): WrittenSchema {
+  const { notes } = schema;
+  return { ...schema, avro: batchFormat(codecOf(notes, avro), schemaInNotes(notes)).schema.avro };
+}
+
+function checkSize({ offset, body }: LogEntry, { caps }: ByteLog): void {
+  if (body.length <= caps.bodyBytesMax) return;
+  const message =
+    `batch ${offset} has ${body.length} bytes, and the new log takes at most ${caps.bodyBytesMax}: ` +
+    'compact the history up to this batch, or move a snapshot instead';
+  throw new MemoirError('LogRefused', message, { offset, limit: caps.bodyBytesMax, actual: body.length });
+}
+
+async function* asChunks(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield await Promise.resolve(bytes);
+}

@@ -1,0 +1,89 @@
+import { MemoirError } from '../../../platform/errors.js';
+import type { FrozenLog } from './copy-contents.js';
+import { followFileLog } from '../file-log-follower.js';
+import { openIfExists } from '../files/atomic-write.js';
+import { segmentsIn, SHUTDOWN_MARKER } from '../files/file-names.js';
+import { filePositionStore } from '../files/file-position-store.js';
+import { hasCode, type Disk, type DiskFile } from '../host/disk.js';
+import type { Host } from '../host/host.js';
+import { logFilesOf } from '../recovery/log-reset.js';
+import { readShutdownMarker } from '../recovery/shutdown-marker.js';
+import { contentsId } from './contents-id.js';
+
+/** Attempts to open all files while the writer removes or replaces some, and the time between two of them. */
+const ATTEMPTS = 100;
+const WAIT_MS = 20;
+
+/**
+ * Reads a folder as it is now. All files are opened first: an open file stays readable when the writer removes or
+ * replaces it.
+ *
+ * @throws (rejects) `Damaged`, `FormatUnknown`, `LogRefused`
+ */
+export async function withFrozenFolder<A>(host: Host, path: string, use: (from: FrozenLog) => Promise<A>): Promise<A> {
+  const { disk } = host;
+  const dir = (await disk.realPath?.(path)) ?? path;
+  for (let left = ATTEMPTS; left > 0; left--) {
+    // Before the entries, so that no consumer is ahead of them.
+    const positions = await filePositionStore(disk, dir).load();
+    const files = new OpenFiles(disk, dir);
+    try {
+      if (await files.openAll()) {
+        const log = await followFileLog({ ...host, disk: files.asDisk() }, dir);
+        const [newest = 0] = await log.shelf.list();
+        if (newest > log.head)
+          throw new MemoirError('Damaged', `${path} has lost the entries ${log.head + 1} to ${newest}`, { file: path });
+        return await use({ log, positions });
+      }
+    } finally {
+      await files.close();
+    }
+    await new Promise<void>((resolve) => host.after(WAIT_MS, resolve));
+  }
+  const advice = 'try again. If an erasure or repair was interrupted, open the log for writing, which completes it';
+  throw new MemoirError('LogRefused', `the files of ${path} are being replaced: ${advice}`, { file: path });
+}
+
+class OpenFiles {
+  readonly #disk: Disk;
+  readonly #dir: string;
+  readonly #byName = new Map<string, DiskFile>();
+
+  constructor(disk: Disk, dir: string) {
+    this.#disk = disk;
+    this.#dir = dir;
+  }
+
+  /** Returns false if files were removed or replaced meanwhile. */
+  async openAll(): Promise<boolean> {
+    const disk = this.#disk;
+    const dir = this.#dir;
+    try {
+      const contents = await contentsId(disk, dir);
+      const marker = await openIfExists(disk, `${dir}/${SHUTDOWN_MARKER}`);
+      if (marker !== undefined) this.#byName.set(SHUTDOWN_MARKER, marker);
+      // Snapshots first: the segments that are listed later have the entries up to them.
+      const { snapshots } = logFilesOf(await disk.list(dir), await readShutdownMarker(this.asDisk(), dir));
+      for (const [, name] of [...snapshots, ...segmentsIn(await disk.list(dir))])
+        this.#byName.set(name, await disk.open(`${dir}/${name}`, 'read'));
+      return contents !== undefined && contents === (await contentsId(disk, dir));
+    } catch (error) {
+      if (hasCode(error, 'ENOENT')) return false;
+      throw error;
+    }
+  }
+
+  /** A disk on which the folder has only these files. */
+  asDisk(): Disk {
+    const open = (path: string): Promise<DiskFile> => {
+      const file = this.#byName.get(path.slice(this.#dir.length + 1));
+      if (file === undefined) return Promise.reject(Object.assign(new Error(`no file ${path}`), { code: 'ENOENT' }));
+      return Promise.resolve({ ...file, close: () => Promise.resolve() });
+    };
+    return { ...this.#disk, open, list: () => Promise.resolve([...this.#byName.keys()]) };
+  }
+
+  async close(): Promise<void> {
+    for (const file of this.#byName.values()) await file.close();
+  }
+}

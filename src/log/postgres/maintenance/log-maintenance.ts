@@ -1,0 +1,139 @@
+// The work of the command line on a log in PostgreSQL. Each call is one transaction:
+// - Reads are `repeatable read`, so they see one moment of the log and block no writer ("Transaction Isolation" in
+//   PostgreSQL's manual).
+// - A restore appears whole or not at all. It holds the lock that the first append to a log takes.
+import { MemoirError } from '../../../platform/errors.js';
+import { platform } from '../../../platform/platform.js';
+import { BlockAppender } from '../../blocks/block-appender.js';
+import { BlockLog } from '../../blocks/block-log.js';
+import { readBlock } from '../../blocks/block-chain.js';
+import { ANY_PROCESS } from '../../blocks/block.js';
+import type { ByteLog } from '../../byte-log.js';
+import { withFrozenFolder } from '../../file/backup/frozen-folder.js';
+import { writeFolder } from '../../file/backup/write-folder.js';
+import { nodeHost } from '../../file/host/node-host.js';
+import type { LogReport } from '../../file/repair/verify.js';
+import { copyContents, type FrozenLog, type OnRead } from '../../file/backup/copy-contents.js';
+import { verifyContents, type ContentsReport } from '../../file/backup/verify-contents.js';
+import { lineageOfCopy } from '../../lineage.js';
+import { PostgresBlockStore } from '../postgres-block-store.js';
+import { checkPostgresOptions } from '../postgres-options.js';
+import { beginExclusive, digestOf } from '../postgres-tables.js';
+import { ALLOW_PAUSES, withConnection } from './single-connection.js';
+import { summarizeBlocks, type BlocksSummary } from './summarize-blocks.js';
+import { placeOf, TransactionStore, type LogName } from './transaction-store.js';
+
+/** Where a log is. */
+export interface LogAddress extends LogName {
+  readonly connectionString: string;
+}
+
+/** Who may append to a shared log: every process, or one, whose heartbeat changes while it runs. */
+export type SharedLogWriter =
+  | { readonly writers: 'many' }
+  | { readonly writers: 'one'; readonly process: string; readonly address: string | undefined; readonly beat: string };
+
+/**
+ * Inspects and copies a log in PostgreSQL. Only `restore` writes to the database.
+ *
+ * @example
+ * ```ts ignore it needs PostgreSQL
+ * const { head } = await new LogMaintenance({ connectionString, schema: 'public', name: 'orders' }).inspect();
+ * ```
+ */
+export class LogMaintenance {
+  readonly address: LogAddress;
+
+  /** @throws `OptionInvalid` */
+  constructor(address: LogAddress) {
+    checkPostgresOptions(address);
+    this.address = address;
+  }
+
+  inspect(): Promise<BlocksSummary> {
+    return this.#read((log, store) => summarizeBlocks(store, log));
+  }
+
+  /** In bytes. It takes a scan of the log's rows. */
+  size(): Promise<number> {
+    return this.#read((_, store) => store.size());
+  }
+
+  /** Undefined if the last writer has closed the log. */
+  writer(): Promise<SharedLogWriter | undefined> {
+    return this.#read(async (log) => {
+      if (log.writer === '') return undefined;
+      if (log.writer === ANY_PROCESS) return { writers: 'many' };
+      return { writers: 'one', process: log.writer, address: log.newest?.address, beat: await log.readHeartbeat() };
+    });
+  }
+
+  /** True after a failover or a restore of the database, until a process opens the log for writing. */
+  hasNewTimeline(): Promise<boolean> {
+    return this.#read(async ({ newest }, store) => !(await store.matches(newest!.index, newest!)));
+  }
+
+  verify(onRead: OnRead): Promise<ContentsReport> {
+    return this.#read((log) => verifyContents(log, onRead));
+  }
+
+  /** Copies the log to a new folder. @throws (rejects) `LogNotEmpty`, `Damaged`, `LogRefused` */
+  backup(dir: string, onRead: OnRead): Promise<LogReport> {
+    return this.#read(async (log: ByteLog) => {
+      const positions = (await log.positions?.load()) ?? [];
+      return writeFolder(nodeHost(), { log, positions }, dir, onRead);
+    });
+  }
+
+  /** Creates the log from a folder. @throws (rejects) `LogNotEmpty`, `Damaged`, `LogRefused`, `OutcomeUnknown` */
+  async restore(dir: string, onRead: OnRead): Promise<void> {
+    const place = placeOf(this.address);
+    // Opening creates the tables.
+    await (await PostgresBlockStore.open(this.address)).close();
+    await withConnection(this.address.connectionString, async (query) => {
+      const store = new TransactionStore(query, place);
+      await beginExclusive(query, digestOf(place.blocks, place.name));
+      await query(ALLOW_PAUSES);
+      if ((await store.range()).last > 0 || (await store.list('')).length > 0) {
+        const advice = `give another name, or delete its rows from ${place.blocks} and ${place.values}`;
+        throw new MemoirError('LogNotEmpty', `the log ${place.name} exists: ${advice}`);
+      }
+      await withFrozenFolder(nodeHost(), dir, (from) => fill(store, from, onRead));
+      await query('commit');
+    });
+  }
+
+  #read<A>(read: (log: BlockLog, store: TransactionStore) => Promise<A>): Promise<A> {
+    return withConnection(this.address.connectionString, async (query) => {
+      await query(`begin isolation level repeatable read, read only; ${ALLOW_PAUSES}`);
+      const store = new TransactionStore(query, placeOf(this.address));
+      const result = await read(await openLog(store), store);
+      await query('rollback');
+      return result;
+    });
+  }
+}
+
+/** Unlike `refresh`, this does not renew the lineage after a failover, which would be a write. */
+async function openLog(store: TransactionStore): Promise<BlockLog> {
+  const { last } = await store.range();
+  if (last === 0) throw new MemoirError('LogRefused', 'the log was removed from the database');
+  const log = new BlockLog(store, { process: platform.lineage(), onError: platform.onError });
+  log.moveTo(await readBlock(store, last));
+  await log.findFloor();
+  return log;
+}
+
+async function fill(store: TransactionStore, from: FrozenLog, onRead: OnRead): Promise<void> {
+  const appender = new BlockAppender(store, platform.lineage());
+  // The first block has a new lineage, and says at which offset the log begins.
+  await appender.append(undefined, {
+    lineage: lineageOfCopy(platform.lineage()),
+    writer: ANY_PROCESS,
+    head: from.log.floor - 1,
+    timeline: await store.timeline(),
+  });
+  const log = await openLog(store);
+  await copyContents(from, log, onRead);
+  await appender.append(log.newest, { writer: '' });
+}

@@ -1,0 +1,86 @@
+import pg from 'pg';
+
+import { MemoirError } from '../../../platform/errors.js';
+import { isCompacted } from '../../position.js';
+import type { BlockStore } from '../../blocks/block-store.js';
+import { LogStatements, type LogPlace } from '../log-statements.js';
+import type { Query } from '../postgres-client.js';
+import { digestOf } from '../postgres-tables.js';
+
+/** Identifies a log within a database. */
+export interface LogName {
+  readonly schema: string;
+  readonly name: string;
+}
+
+export function placeOf({ schema, name }: LogName): LogPlace {
+  const quoted = pg.escapeIdentifier(schema);
+  const blocks = `${quoted}.memoir_blocks`;
+  return { blocks, values: `${quoted}.memoir_values`, name, channel: `memoir_${digestOf(blocks, name)}`, sender: '' };
+}
+
+/** A log within one transaction of PostgreSQL, in which no other process changes it. */
+export class TransactionStore extends LogStatements implements BlockStore {
+  readonly bytesMax = 2 ** 23;
+  readonly durability = 'memory';
+  readonly isLinearizable = true;
+  readonly #query: Query;
+  readonly #place: LogPlace;
+
+  constructor(query: Query, place: LogPlace) {
+    super(query, place);
+    this.#query = query;
+    this.#place = place;
+  }
+
+  async *read(from: number, to: number): AsyncGenerator<Uint8Array> {
+    for (let next = from; next <= to;) {
+      const blocks = await this.#blocksFrom(next, to);
+      yield* blocks;
+      next += blocks.length;
+    }
+  }
+
+  async *follow(from: number): AsyncGenerator<Uint8Array> {
+    yield* this.read(from, (await this.range()).last);
+  }
+
+  truncate(before: number): Promise<void> {
+    return this.remove(before);
+  }
+
+  /** The size of all blocks and values, before PostgreSQL compresses them. */
+  async size(): Promise<number> {
+    const { blocks, values, name } = this.#place;
+    const [row] = await this.#query(
+      `select (select sum(length(block)) from ${blocks} where log = $1),
+        (select sum(length(value)) from ${values} where log = $1)`,
+      [name],
+    );
+    return Number(row![0]) + Number(row![1]);
+  }
+
+  /** The first bytes of a value; none if it does not exist. */
+  async startOf(name: string, bytes: number): Promise<Uint8Array> {
+    const [row] = await this.#query(
+      `select encode(substring(value for $3::int), 'base64') from ${this.#place.values} where log = $1 and name = $2`,
+      [this.#place.name, name, bytes],
+    );
+    return new Uint8Array(Buffer.from(row?.[0] ?? '', 'base64'));
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** At least one. Nobody compacts the log meanwhile, so a missing block is damage. */
+  async #blocksFrom(from: number, to: number): Promise<readonly Uint8Array[]> {
+    try {
+      const { blocks } = await this.page(from, to);
+      if (blocks.length > 0) return blocks;
+    } catch (error) {
+      if (!isCompacted(error)) throw error;
+    }
+    throw new MemoirError('Damaged', `block ${from} is missing from ${this.#place.blocks}`);
+  }
+}
