@@ -1,7 +1,6 @@
 import { isStackFull, MemoirError, purely, messageOf } from '../entries/index.js';
 import { equalPlain, type Firing } from '../entries/internal.js';
 import type { Batch, ByteCodec, Meta, Store, Tables, Transaction } from '../entries/index.js';
-import { callInfo } from '../protocol/caller.js';
 import { SESSIONS } from '../protocol/session-table-names.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
@@ -9,7 +8,7 @@ import type { CommandGuard } from './command-guard.js';
 import { CommandInputCoder } from './command-input.js';
 import { rejectionReason } from '../commands/rejection.js';
 import {
-  idOfCall,
+  infoOfCall,
   metaOfCall,
   optionalDetails,
   refusalAfter,
@@ -213,7 +212,7 @@ export class EntryApplier {
   #runCall(command: DecodedCommand, call: Call, info: EntryInfo, message?: string): Answer<unknown> {
     const { name } = command;
     const { index, term, at } = info;
-    const handler = this.#handlerOf(name, index, () => callInfo(call.user, idOfCall(call), at, index, term));
+    const handler = this.#handlerOf(name, index, () => infoOfCall(call, at, index, term));
     const meta = { ...metaOfCall(name, call), index, outcome: call.refusal ? 'rejected' : 'accepted', term };
     const done = this.#transact(command, info, meta, (tx, input) => {
       const result = runOnce(tx, call, () => handler(tx, input));

@@ -1,3 +1,4 @@
+import { detached } from '../platform/async-context.js';
 import type { AnyBatch, Meta } from './batch.js';
 
 /** Removes the values that an erasure has erased from data that were read before it. */
@@ -23,7 +24,7 @@ export class Erasures<E extends Erasure = Erasure> {
   readonly #log: { erasures: number };
   #last: Link<E> = {};
   #running: E | undefined;
-  #ended: Promise<void> = Promise.resolve();
+  #ended: Promise<void> = detached(() => Promise.resolve());
 
   constructor(log: { erasures: number }) {
     this.#log = log;

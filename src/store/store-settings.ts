@@ -2,6 +2,7 @@ import { checkTableName } from '../codecs/definitions/check-table-name.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { definitionOf, type TableDefinition } from '../codecs/definitions/table.js';
 import { DEFAULT_KEEP, keepOptionError, type Keep } from '../log/retention-options.js';
+import { detached } from '../platform/async-context.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import { ignoreRejection, isThenable } from '../platform/promises.js';
@@ -63,7 +64,7 @@ export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 
     development: mode === 'development',
     clock,
     lineage,
-    onError: (error) => ignoreErrors(() => onError(error)),
+    onError: (error) => ignoreErrors(() => detached(() => onError(error))),
     rowBytesMax: limitOrDefault('rowBytesMax', options.rowBytesMax, 2 ** 20),
     batchChangesMax: limitOrDefault('batchChangesMax', options.batchChangesMax, 2 ** 24),
     batchBytesMax: limitOrDefault('batchBytesMax', options.batchBytesMax, 2 ** 32),

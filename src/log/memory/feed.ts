@@ -1,7 +1,12 @@
+import { detached } from '../../platform/async-context.js';
 import type { AnyBatch } from '../batch.js';
 import type { Log } from '../log.js';
+import type { Subscribers } from '../streams/subscribers.js';
 
-/** Receives each batch once readers can see it. */
+/**
+ * Receives each batch once readers can see it. A listener that is not among the `Subscribers` may be called in the
+ * writer's async context, so it must start background work with `detached`.
+ */
 export interface Listener {
   /** Called once per batch, in the order of the log. */
   deliver(batch: AnyBatch): void;
@@ -18,6 +23,7 @@ export interface Listener {
  */
 export class Feed {
   readonly #log: Log;
+  readonly #subscribers: Subscribers;
   readonly #onError: (error: unknown) => void;
   readonly #listeners = new Set<Listener>();
   /** A copy of `#listeners` to iterate over, made again after one was added or removed. */
@@ -26,8 +32,9 @@ export class Feed {
   #draining = false;
   #closed = false;
 
-  constructor(log: Log, onError: (error: unknown) => void) {
+  constructor(log: Log, subscribers: Subscribers, onError: (error: unknown) => void) {
     this.#log = log;
+    this.#subscribers = subscribers;
     this.#onError = onError;
     this.#delivered = log.head;
   }
@@ -58,6 +65,12 @@ export class Feed {
   /** Delivers every batch up to the head. Does nothing when called by a listener: the outer call delivers them. */
   drain(): void {
     if (this.#draining) return;
+    // A commit without subscribers does not pay for leaving the writer's async context.
+    if (this.#subscribers.size === 0) this.#drain();
+    else detached(() => this.#drain());
+  }
+
+  #drain(): void {
     this.#draining = true;
     try {
       while (this.#delivered < this.#log.head) {
@@ -123,7 +136,7 @@ export class Feed {
   /** An error of a listener must reach neither the writer, whose batch is committed, nor the other listeners. */
   #call(act: () => void): void {
     try {
-      act();
+      detached(act);
     } catch (error) {
       this.#onError(error);
     }

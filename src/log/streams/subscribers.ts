@@ -25,6 +25,10 @@ interface Entry {
 export class Subscribers {
   readonly #all = new Set<Entry>();
 
+  get size(): number {
+    return this.#all.size;
+  }
+
   /** Adds a subscriber, whose current offset `offset` returns; returns a function that removes it. */
   add(kind: Subscriber['kind'], label: string, offset: () => number): () => void {
     const entry = { kind, label, offset };

@@ -1,4 +1,5 @@
 import type { RetainedLog } from '../../log/retained-log.js';
+import { detached } from '../../platform/async-context.js';
 import { Cancellation, type Abort } from '../../platform/abort.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -158,7 +159,7 @@ export class CommitQueue implements Committer {
     const { body, written, isAppended } = this.#prepared!;
     this.#pending.push({ batch, version, bytes, body, written });
     this.#pendingBytes += body.length;
-    if (isAppended) this.#appended([...this.#pending]);
+    if (isAppended) detached(() => this.#appended([...this.#pending]));
     else this.#startWriting();
   }
 
@@ -245,7 +246,7 @@ export class CommitQueue implements Committer {
   #startWriting(): void {
     if (this.#writing || !this.#canWrite()) return;
     this.#writing = true;
-    void this.#write();
+    void detached(() => this.#write());
   }
 
   #canWrite(): boolean {
