@@ -32,6 +32,16 @@ describe('SQL', () => {
     ['select id from customers order by id limit -1 offset 2', [[3]]],
     ['select 1 where 1 == 1; -- no table', [[1]]],
     ['\ufeffselect /* é */\r\n 1_000', [[1000]]],
+    ['select case when id = 10 then extra + 1 end from orders order by id', [[6], [null], [null]]],
+    ['select sum(case when id > 10 then paid else 2 end) / 2 from orders', [[1]]],
+    ['select case when true then 7 else 0.5 end / 2', [[3.5]]],
+    ["select '#' || (id + 1) || ' ' || total || ' ' || total::int from orders where id = 11", [['#12 7.0 7']]],
+    ["select date(nullif(placed, '2026-03-02')) from orders where id < 12 order by id", [['2026-03-01'], [null]]],
+    [
+      'select length("order"), abs(-"x.y"), upper(user), (1 / 3.0) || user from user',
+      [[2, 2n ** 70n, 'U', '0.3333333333333333u']],
+    ],
+    ['select (select max(id) from orders where customer = c.id) from customers c order by id', [[11], [12], [null]]],
   ])('answers %s', async (text, expected) => expect(await rows(text)).toEqual(expected));
 
   it('joins by the columns of USING, and has them once in *', async () => {

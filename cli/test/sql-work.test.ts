@@ -55,6 +55,9 @@ describe('the work of SQL', () => {
     ],
     ['select count(*) from issues a where id in (select max(id) from issues b where b.kind = a.kind)', 2],
     ['select count(*) from issues where modified not in (select id from people)', 2000],
+    ['select sum((select count(*) from issues where owner = p.id)) from people p', SIZE],
+    ['select count(*) from issues where id > (select avg(id) from issues)', SIZE / 2],
+    ['select count(*) from issues a join issues b on upper(a.title) = upper(b.title)', SIZE],
   ])('is linear, with or without indexes: %s', async (text, count) => {
     for (const rows of [indexed, plain]) expect(await rows(text, 12 * SIZE)).toEqual([[count]]);
   });
@@ -78,6 +81,37 @@ describe('the work of SQL', () => {
     expect(await plain(`select '${'a'.repeat(500)}' like '${'%a'.repeat(100)}b'`, 10_000)).toEqual([[false]]);
     const wide = `select ${'1, '.repeat(999)} a.id from issues a, issues b order by a.id`;
     await expect(plain(wide)).rejects.toThrow('values in memory: add LIMIT');
+  });
+});
+
+describe('text that SQL computes', () => {
+  const name = 'x'.repeat(1_000_000);
+  const people = Array.from({ length: 82 }, (_, id) => ({ id, name: id === 0 ? name : '' }));
+  const { rows } = sqlOn({ people: table(Person, { primaryKey: 'id' }) }, { people });
+  const long = '(select name from people where id = 0)';
+
+  it('counts as work, and has a limited length', async () => {
+    await expect(rows('select length(name) from people', 10_000)).rejects.toThrow('more than 10,000 steps');
+    await expect(rows(`select name${' || name'.repeat(10)} from people`)).rejects.toThrow(
+      'more than 10,000,000 characters',
+    );
+  });
+
+  it.each([
+    `select id || ${long} from people order by -id`,
+    `select distinct id || ${long} from people`,
+    `select 1 from people group by id || ${long}`,
+    `select count(distinct id || ${long}) from people`,
+    `select max(id || ${long}) from people group by id`,
+    `select id || ${long} from people group by id`,
+    `select 'a' in (select id || ${long} from people)`,
+    `select 1 from people a left join people b on a.name = b.id || ${long}`,
+    `select ${'id || name, '.repeat(82)} 1 from people`,
+  ])('counts as memory: %s', (text) => expect(rows(text)).rejects.toThrow('values in memory'));
+
+  it('does not count once it is dropped, and neither does stored text', async () => {
+    expect(await rows(`select count((select p.id || ${long})) from people p`)).toEqual([[82]]);
+    expect((await rows(`select ${long} from people order by -id`)).length).toBe(82);
   });
 });
 

@@ -10,6 +10,8 @@ export const LIMITS = {
   tables: 32,
   /** Columns of a result, of `group by` and of `order by`. */
   columns: 2000,
+  /** UTF-16 units of a result of `||`. */
+  text: 10_000_000,
   /** Steps of work, on top of a share for each row of its tables. */
   steps: 20_000_000,
   /** Values that it holds to sort, group or remove duplicates, on top of a share for each row of its tables. */

@@ -14,19 +14,26 @@ export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%';
 /** `is` means `is not distinct from`: like `=`, except that null equals null, and the result is never null. */
 export type ComparisonOperator = '=' | '<>' | '<' | '<=' | '>' | '>=' | 'is';
 export type AggregateName = 'count' | 'sum' | 'avg' | 'min' | 'max';
+export type FunctionName = '||' | 'abs' | 'round' | 'lower' | 'upper' | 'length' | 'substr' | 'date';
+export type CastType = 'integer' | 'number' | 'text';
 
 export type Operation =
   | { readonly kind: 'constant'; readonly value: Value }
   | { readonly kind: 'column'; readonly source: Source; readonly path: readonly string[]; readonly shape: Shape }
   | { readonly kind: 'arithmetic'; readonly operator: ArithmeticOperator }
   | { readonly kind: 'comparison'; readonly operator: ComparisonOperator }
-  | { readonly kind: 'and' | 'or' | 'not' | 'coalesce' }
+  | { readonly kind: 'and' | 'or' | 'not' | 'coalesce' | 'nullif' }
+  /** The operands are the conditions, then their results, and last the result of `else`. */
+  | { readonly kind: 'case'; readonly conditionCount: number }
+  /** Converts its operand to the type of the expression, which is a `CastType`. */
+  | { readonly kind: 'cast' }
+  | { readonly kind: 'function'; readonly name: FunctionName }
   /** The first operand is the value, and the others are the list. */
   | { readonly kind: 'in' }
   /** The operands are the text and the pattern. `foldsAllLetters` is true for `ilike`. */
   | { readonly kind: 'like'; readonly escape: string | undefined; readonly foldsAllLetters: boolean }
-  /** `exists` has no operand. That of `inSelect` is the value before `in`. */
-  | { readonly kind: 'exists' | 'inSelect'; readonly select: Select }
+  /** Only `inSelect` has an operand: the value before `in`. */
+  | { readonly kind: 'exists' | 'inSelect' | 'scalarSelect'; readonly select: Select }
   /** `count(*)` has no operand. */
   | { readonly kind: 'aggregate'; readonly name: AggregateName; readonly isDistinct: boolean };
 
@@ -89,7 +96,7 @@ export interface SortKey {
 }
 
 export function isSubquery(expression: Expression): expression is Subquery {
-  return expression.kind === 'exists' || expression.kind === 'inSelect';
+  return 'select' in expression;
 }
 
 /** The expressions of all clauses, without their operands. */

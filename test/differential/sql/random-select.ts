@@ -61,7 +61,11 @@ export class SelectWriter {
   #grouped(scope: readonly string[]): { readonly columns: readonly string[]; readonly grouping: string } {
     const random = this.#random;
     const key = (): string =>
-      random.bool(0.8) ? this.#column(random.pick(TYPES), scope) : `${this.#column('integer', scope)} % 2`;
+      this.#oneOf(
+        () => this.#column(random.pick(TYPES), scope),
+        () => this.#call(random.pick(TYPES), scope, 1),
+        () => `${this.#column('integer', scope)} % 2`,
+      );
     const keys = random.bool(0.25) ? [] : this.#some(2, key);
     const groupBy = keys.map((one, i) => random.pick([one, `${i + 1}`, `c${i}`])).join(', ');
     const having = random.bool(0.4) ? ` having ${this.#having(scope, keys)}` : '';
@@ -74,6 +78,7 @@ export class SelectWriter {
     return this.#oneOf(
       () => `${total} ${this.#random.pick(COMPARISONS)} ${this.#literal('integer')}`,
       () => `${total} * 2 > count(*) or ${keys[0] ?? total} is null`,
+      () => `case when ${total} > 1 then abs(${total}) else count(*) end > (${this.#scalarSubquery('integer', [])})`,
       () => `${total} in (${this.#subquery('integer', [], 1)})`,
     );
   }
@@ -197,6 +202,8 @@ export class SelectWriter {
     const operand = (of: Type): string => (random.bool(0.3) ? this.#literal(of) : this.#value(of, scope, depth - 1));
     const operator = (): string => random.pick(['+', '-', '*', '/', '%']);
     if (random.bool(0.2)) return `coalesce(${this.#column(type, scope)}, ${operand(type)})`;
+    if (random.bool(0.25)) return this.#choice(type, scope, depth);
+    if (random.bool(type === 'text' ? 0.9 : 0.3)) return this.#call(type, scope, depth);
     if (type === 'boolean') return this.#condition(scope, depth - 1);
     if (type === 'bigint') return `(${this.#column(type, scope)} ${operator()} ${this.#column('integer', scope)})`;
     if (type !== 'integer' && type !== 'real') return this.#column(type, scope);
@@ -205,6 +212,57 @@ export class SelectWriter {
       () => `(${operand('integer')} ${operator()} ${operand(type)} ${operator()} ${operand(type)})`,
       () => `(- ${this.#value(type, scope, depth - 1)})`,
     );
+  }
+
+  /** The expressions that can have any type. */
+  #choice(type: Type, scope: readonly string[], depth: number): string {
+    const value = (of = type): string => this.#value(of, scope, depth - 1);
+    const operand = (of = type): string => (this.#random.bool(0.4) ? this.#literal(of) : value(of));
+    const branches = (test: () => string): string =>
+      this.#some(2, () => `when ${test()} then ${value()}`).join(' ') +
+      (this.#random.bool(0.7) ? ` else ${operand()}` : '');
+    const compared = this.#random.pick(TYPES);
+    return this.#oneOf(
+      () => `case ${branches(() => this.#condition(scope, depth - 1))} end`,
+      () => `case ${value(compared)} ${branches(() => operand(compared))} end`,
+      () => `nullif(${value()}, ${operand()})`,
+      () => `(${this.#scalarSubquery(type, scope)})`,
+    );
+  }
+
+  #scalarSubquery(type: Type, outer: readonly string[]): string {
+    const { from, scope } = this.#from(1, this.#random.bool(0.7) ? outer : [], 0);
+    return this.#oneOf(
+      () => `select ${this.#aggregate(type, scope)} ${from}`,
+      () => `select ${this.#column(type, scope)} ${from} order by 1${this.#direction()} limit 1`,
+    );
+  }
+
+  #call(type: Type, scope: readonly string[], depth: number): string {
+    const random = this.#random;
+    const value = (...types: readonly Type[]): string => this.#value(random.pick(types), scope, depth - 1);
+    // SQLite prints more digits of some computed reals.
+    const text = (): string => (random.bool(0.5) ? value('text', 'integer') : this.#column(random.pick(TYPES), scope));
+    const counts = (max: number): string => this.#some(max, () => this.#column('integer', scope)).join(', ');
+    const number = (): string => (random.bool(0.3) ? this.#column('text', scope) : value('integer', 'real', 'boolean'));
+    const calls: Partial<Record<Type, readonly (() => string)[]>> = {
+      integer: [() => `abs(${value('integer')})`, () => `length(${text()})`, () => `cast(${number()} as integer)`],
+      real: [
+        () => `abs(${value('real')})`,
+        () => `round(${value('real', 'integer')})`,
+        () => `round(${value('real')}, ${random.below(4)})`,
+        () => `cast(${number()} as real)`,
+      ],
+      bigint: [() => `abs(${value('bigint')})`],
+      text: [
+        () => `${text()} || ${text()}`,
+        () => `${random.pick(['lower', 'upper'])}(${text()})`,
+        () => `substr(${text()}, ${counts(2)})`,
+        () => `cast(${text()} as text)`,
+        () => `date(${value('time')})`,
+      ],
+    };
+    return this.#oneOf(...(calls[type] ?? [() => value(type)]));
   }
 
   #column(type: Type, scope: readonly string[]): string {

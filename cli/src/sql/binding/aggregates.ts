@@ -2,30 +2,11 @@ import type { FuncCall } from 'libpg-query';
 
 import { refusal, unsupported } from '../refusal.js';
 import { aggregateIn, columnsIn, type AggregateName, type Expression, type Type } from '../statement.js';
-import { namesIn } from '../syntax/tree.js';
 import { placeOf, type Context } from './context.js';
 import { expression } from './nodes.js';
 import { numericType } from './types.js';
 
-const AGGREGATES: readonly AggregateName[] = ['count', 'sum', 'avg', 'min', 'max'];
-
-/** The aggregate function of a call. @throws `Failure` for other functions, and for clauses that are not supported */
-export function aggregateNameOf(call: FuncCall, context: Context): AggregateName {
-  const { tokens, location } = context;
-  const place = placeOf(context);
-  if (call.over !== undefined) throw unsupported(tokens.place(tokens.findKeyword(location, 'over')), 'a window (OVER)');
-  const called = namesIn(call.funcname).join('.');
-  const name = AGGREGATES.find((known) => known === called);
-  if (name === undefined) {
-    // The parser renames the functions that have a syntax of their own, such as `trim`.
-    const typed = call.funcformat === 'COERCE_SQL_SYNTAX' ? tokens.at(location)!.text : called;
-    throw unsupported(place, `the function ${typed}()`, `there are ${AGGREGATES.join(', ')} and coalesce`);
-  }
-  if (call.agg_filter !== undefined) throw unsupported(tokens.place(tokens.findKeyword(location, 'filter')), 'FILTER');
-  if (call.agg_order !== undefined) throw unsupported(place, `ORDER BY in ${name}()`);
-  if (call.func_variadic === true) throw unsupported(place, 'VARIADIC');
-  return name;
-}
+export const AGGREGATES: readonly AggregateName[] = ['count', 'sum', 'avg', 'min', 'max'];
 
 /** Applies an aggregate function to the bound arguments of its call. @throws `Failure` */
 export function aggregate(

@@ -1,19 +1,31 @@
 // Walks the expressions of the syntax tree. It refuses every kind of node that it does not know.
-import type { A_Expr, BooleanTest, BoolExpr, ColumnRef, FuncCall, Node, NullTest, SubLink } from 'libpg-query';
+import type {
+  A_Expr,
+  BooleanTest,
+  BoolExpr,
+  CaseExpr,
+  CaseWhen,
+  ColumnRef,
+  Node,
+  NullTest,
+  SubLink,
+  TypeCast,
+} from 'libpg-query';
 
 import { LIMITS } from '../limits.js';
-import { unsupported } from '../refusal.js';
+import { refusal, unsupported } from '../refusal.js';
 import type { ArithmeticOperator, ComparisonOperator, Expression, Select } from '../statement.js';
 import { tooDeep } from '../syntax/parse.js';
 import { hasStar, isWordUser, locationOf, namesIn } from '../syntax/tree.js';
 import { unsupportedNode } from '../syntax/unsupported.js';
-import { aggregate, aggregateNameOf } from './aggregates.js';
+import { cast, castTypeOf } from './casts.js';
+import { caseWhen, coalesce, nullif } from './conditionals.js';
 import { placeOf, type Context } from './context.js';
+import { bindCall, scalar } from './functions.js';
 import { bindConstant, constant, expression } from './nodes.js';
 import {
   arithmetic,
   between,
-  coalesce,
   comparison,
   hasTruthValue,
   inList,
@@ -21,6 +33,7 @@ import {
   isNull,
   like,
   not,
+  scalarSelect,
 } from './operators.js';
 import { asCondition } from './types.js';
 
@@ -59,7 +72,9 @@ export function bindExpression(node: Node, outer: Context): Expression {
   if ('NullTest' in node) return bindNullTest(node.NullTest, context);
   if ('BooleanTest' in node) return bindBooleanTest(node.BooleanTest, context);
   if ('CoalesceExpr' in node) return coalesce(bindAll(node.CoalesceExpr.args, context), place);
-  if ('FuncCall' in node) return bindFunctionCall(node.FuncCall, context);
+  if ('FuncCall' in node) return bindCall(node.FuncCall, () => bindAll(node.FuncCall.args, context), context);
+  if ('CaseExpr' in node) return bindCase(node.CaseExpr, context);
+  if ('TypeCast' in node) return bindCast(node.TypeCast, context);
   if ('SubLink' in node) return bindSubqueryExpression(node.SubLink, context);
   if (isWordUser(node)) return bindName(['user'], context);
   throw unsupportedNode(context.tokens, node, context.location);
@@ -111,7 +126,7 @@ function bindOperator(node: A_Expr, context: Context): Expression {
     case 'AEXPR_SIMILAR':
       throw unsupported(place, 'SIMILAR TO');
     case 'AEXPR_NULLIF':
-      throw unsupported(place, 'the function nullif()');
+      return nullif(bindLeft(), bindRight(), place);
     case 'AEXPR_OP_ANY':
       throw unsupported(place, 'ANY');
     case 'AEXPR_OP_ALL':
@@ -134,7 +149,19 @@ function bindInfixOperator(symbol: string, { lexpr, rexpr }: A_Expr, context: Co
   const bind = (operand: Node): Expression => bindExpression(operand, context);
   if (isOneOf(COMPARISONS, operator)) return comparison(operator, bind(lexpr!), bind(rexpr!), place);
   if (isOneOf(ARITHMETIC, operator)) return arithmetic(operator, bind(lexpr!), bind(rexpr!), place);
-  throw unknownOperator(symbol, context);
+  if (operator !== '||') throw unknownOperator(symbol, context);
+  const operands = [bind(lexpr!), bind(rexpr!)];
+  for (const operand of [lexpr!, rexpr!]) checkConcatenated(operand, context);
+  return scalar(operator, operands, place);
+}
+
+/** PostgreSQL reads `a || b + c` as `a || (b + c)`, and SQLite as `(a || b) + c`. */
+function checkConcatenated(operand: Node, { tokens, location }: Context): void {
+  if (!('A_Expr' in operand) || operand.A_Expr.kind !== 'AEXPR_OP' || operand.A_Expr.lexpr === undefined) return;
+  const symbol = namesIn(operand.A_Expr.name).join('.');
+  const inner = locationOf(operand)!;
+  if (symbol !== '||' && tokens.haveSameDepth(location, inner))
+    throw refusal(tokens.place(inner), `databases disagree on whether ${symbol} or || comes first: add parentheses`);
 }
 
 /** SQLite also accepts `==`. */
@@ -178,10 +205,22 @@ function bindBooleanTest({ arg, booltesttype = 'IS_TRUE' }: BooleanTest, context
   return negatedIf(isNegated, hasTruthValue(condition, truth, placeOf(context)));
 }
 
-/** The only functions are the aggregates: `coalesce` has a node of its own. */
-function bindFunctionCall(call: FuncCall, context: Context): Expression {
-  const name = aggregateNameOf(call, context);
-  return aggregate(name, call, bindAll(call.args, context), context);
+/** `case x when a` becomes `case when x = a`. */
+function bindCase({ arg, args, defresult }: CaseExpr, context: Context): Expression {
+  const place = placeOf(context);
+  const bind = (node: Node): Expression => bindExpression(node, context);
+  const subject = arg && bind(arg);
+  const branches = args!.map((node) => (node as { CaseWhen: CaseWhen }).CaseWhen);
+  const conditions = branches.map(({ expr }) =>
+    subject === undefined ? asCondition(bind(expr!)) : comparison('=', subject, bind(expr!), place),
+  );
+  const results = branches.map(({ result }) => bind(result!));
+  const otherwise = defresult === undefined ? constant(null, 'null', place) : bind(defresult);
+  return caseWhen(conditions, [...results, otherwise], place);
+}
+
+function bindCast({ arg, typeName }: TypeCast, context: Context): Expression {
+  return cast(bindExpression(arg!, context), castTypeOf(typeName!, context), placeOf(context));
 }
 
 function bindSubqueryExpression({ subLinkType, testexpr, operName, subselect }: SubLink, context: Context): Expression {
@@ -200,6 +239,6 @@ function bindSubqueryExpression({ subLinkType, testexpr, operName, subselect }: 
     case 'ARRAY_SUBLINK':
       throw unsupported(place, 'ARRAY');
     default:
-      throw unsupported(place, 'a subquery as a value', 'use a join, IN or EXISTS');
+      return scalarSelect(bindSelect(), place);
   }
 }

@@ -17,7 +17,7 @@ export function expression(
   operands: readonly Expression[] = [],
 ): Expression {
   let size = 1 + totalSize(operands);
-  if (operation.kind === 'exists' || operation.kind === 'inSelect') size += operation.select.size;
+  if ('select' in operation) size += operation.select.size;
   if (size > LIMITS.parts) throw refusal(place, `the expression has more than ${formatCount(LIMITS.parts)} parts`);
   return { ...operation, type, place, operands, size };
 }

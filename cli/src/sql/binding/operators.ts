@@ -2,7 +2,7 @@
 import { refusal, type Place } from '../refusal.js';
 import type { ArithmeticOperator, ComparisonOperator, Expression, Select } from '../statement.js';
 import { constant, expression } from './nodes.js';
-import { checkComparable, checkType, coerce, commonType, numericType } from './types.js';
+import { checkComparable, checkType, coerce, numericType } from './types.js';
 
 const ONE_CHARACTER = /^.$/su;
 
@@ -69,6 +69,12 @@ export function inSelect(value: Expression, select: Select, place: Place): Expre
   return expression({ kind: 'inSelect', select }, 'boolean', place, [coerced]);
 }
 
+export function scalarSelect(select: Select, place: Place): Expression {
+  const [output, extra] = select.outputs;
+  if (extra !== undefined) throw refusal(extra.expression.place, 'a subquery as a value must have one column');
+  return expression({ kind: 'scalarSelect', select }, output!.expression.type, place);
+}
+
 interface Like {
   readonly text: Expression;
   readonly pattern: Expression;
@@ -87,11 +93,4 @@ function escapeCharacter(escape: Expression): string {
   const value = escape.kind === 'constant' ? escape.value : undefined;
   if (typeof value === 'string' && ONE_CHARACTER.test(value)) return value;
   throw refusal(escape.place, "ESCAPE needs one character, such as '!'");
-}
-
-export function coalesce(given: readonly Expression[], place: Place): Expression {
-  // A constant time can only be written as text.
-  const time = given.find(({ type }) => type === 'date');
-  const operands = time === undefined ? given : given.map((operand) => coerce(operand, time));
-  return expression({ kind: 'coalesce' }, commonType(operands.map(({ type }) => type)), place, operands);
 }

@@ -21,7 +21,7 @@ const DESCRIPTIONS: Readonly<Record<Type, string>> = {
 /** From narrow to wide. */
 const NUMBERS: readonly Type[] = ['integer', 'bigint', 'number'];
 /** The types that arithmetic accepts. A boolean counts as 0 or 1. */
-const NUMERIC: readonly Type[] = ['boolean', ...NUMBERS];
+export const NUMERIC: readonly Type[] = ['boolean', ...NUMBERS];
 
 const DECIMAL_NUMBER = /^\s*[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?\s*$/i;
 

@@ -13,23 +13,28 @@ export interface State<Input = Value> {
   result(): Value;
 }
 
+/** Counts what a state keeps against the budget. */
+export interface StateMemory {
+  /** A negative number releases values. */
+  readonly hold: (values: number) => void;
+  readonly textSize: (input: Value) => number;
+}
+
 type StateWithoutNulls = State<NonNullable<Value>>;
 
 /**
  * An aggregate skips nulls, and with `distinct` the values that it has seen. Without any values, `count` is 0, and the
  * others are null.
- *
- * @param holdValue is called for each value that `distinct` keeps in memory
  */
-export function aggregateState(aggregate: ExpressionOf<'aggregate'>, holdValue: () => void): State {
-  const state = functionState(aggregate);
+export function aggregateState(aggregate: ExpressionOf<'aggregate'>, memory: StateMemory): State {
+  const state = functionState(aggregate, memory);
   const seen = aggregate.isDistinct ? new Set<unknown>() : undefined;
   return {
     add(value) {
       if (value === null) return;
       if (seen !== undefined) {
         if (!addIfNew(seen, keyOf([value]))) return;
-        holdValue();
+        memory.hold(1 + memory.textSize(value));
       }
       state.add(value);
     },
@@ -43,13 +48,15 @@ export function aggregateState(aggregate: ExpressionOf<'aggregate'>, holdValue: 
  *
  * @param evaluate computes the result for a group without rows
  */
-export function singleValueState(expression: Expression, evaluate: Evaluate): State {
+export function singleValueState(expression: Expression, evaluate: Evaluate, memory: StateMemory): State {
   let first: Value | undefined;
   let hasSeveral = false;
   return {
     add(value) {
-      if (first === undefined) first = value;
-      else if (!hasSeveral) hasSeveral = compare(first, value) !== 0;
+      if (first === undefined) {
+        memory.hold(memory.textSize(value));
+        first = value;
+      } else if (!hasSeveral) hasSeveral = compare(first, value) !== 0;
     },
     result() {
       if (hasSeveral) throw severalValues(expression);
@@ -63,13 +70,13 @@ function severalValues(expression: Expression): Error {
   return refusal(expression.place, `${name} has several values in a group: add it to GROUP BY, or use min() or max()`);
 }
 
-function functionState({ name, type, place }: ExpressionOf<'aggregate'>): StateWithoutNulls {
+function functionState({ name, type, place }: ExpressionOf<'aggregate'>, memory: StateMemory): StateWithoutNulls {
   switch (name) {
     case 'count':
       return countState();
     case 'min':
     case 'max':
-      return extremeState(name);
+      return extremeState(name, memory);
     case 'sum':
       return type === 'number' ? realState('sum', place) : integerSumState(place);
     case 'avg':
@@ -83,7 +90,7 @@ function countState(): StateWithoutNulls {
 }
 
 /** The accumulator of `memoir/query` does not fit: it orders booleans, numbers and bigints by their type. */
-function extremeState(name: 'min' | 'max'): StateWithoutNulls {
+function extremeState(name: 'min' | 'max', { hold, textSize }: StateMemory): StateWithoutNulls {
   let best: Value = null;
   return {
     add(value) {
@@ -92,6 +99,7 @@ function extremeState(name: 'min' | 'max'): StateWithoutNulls {
         const isBetter = name === 'min' ? order < 0 : order > 0;
         if (!isBetter) return;
       }
+      hold(textSize(value) - textSize(best));
       best = value;
     },
     result: () => best,

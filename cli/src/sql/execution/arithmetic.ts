@@ -22,6 +22,18 @@ export function calculateIntegers(operator: ArithmeticOperator, a: Numeric, b: N
   return Number.isSafeInteger(Number(exact)) ? Number(exact) : exact;
 }
 
+export function abs(value: Numeric): Numeric {
+  if (typeof value === 'number') return Math.abs(value);
+  return value < 0n ? -value : value;
+}
+
+/** Rounds halves away from 0. As in `roundFunc` of SQLite's func.c, the digits are limited to between 0 and 30. */
+export function round(real: number, digits = 0): number {
+  if (Number.isInteger(real)) return withoutNegativeZero(real);
+  const rounded = digits > 0 ? Number(real.toFixed(Math.min(digits, 30))) : Math.trunc(real + Math.sign(real) / 2);
+  return withoutNegativeZero(rounded);
+}
+
 function withoutNegativeZero(number: number): number {
   return number === 0 ? 0 : number;
 }

@@ -3,7 +3,7 @@
 //
 // Callers must:
 // - `spend` for work that can grow with the data, while they do it: for each row that is read or joined, each lookup,
-//   each run of a subquery, and the characters that `like` compares.
+//   each run of a subquery, and the characters that `like` and functions read.
 // - `hold` the values that they collect to sort, group or remove duplicates, and `release` them when they drop them.
 //   The rows that a table access keeps do not count: they are references to rows that the view holds anyway.
 //
@@ -12,7 +12,7 @@
 // - The default limits grow with the tables, so a statement may read each of its rows several times, at any size.
 import { formatCount, LIMITS } from '../limits.js';
 import { refusal, type Place } from '../refusal.js';
-import { expressionsIn, type Expression, type Select } from '../statement.js';
+import { expressionsIn, type Expression, type Select, type Value } from '../statement.js';
 
 /** What each row of a table, and each value in it, adds to the default limits. */
 const STEPS_PER_ROW = 20;
@@ -64,28 +64,34 @@ export class Budget {
 /** Counts the rows that one run of a `select` holds against the budget. */
 export class HeldRows {
   readonly #budget: Budget;
-  readonly #valuesPerRow: number;
+  readonly #sizeOf: (row: readonly Value[]) => number;
   readonly #place: Place;
-  #rows = 0;
+  #values = 0;
 
-  constructor(budget: Budget, valuesPerRow: number, place: Place) {
+  /** @param sizeOf the memory of a row, counted in values */
+  constructor(budget: Budget, sizeOf: (row: readonly Value[]) => number, place: Place) {
     this.#budget = budget;
-    this.#valuesPerRow = valuesPerRow;
+    this.#sizeOf = sizeOf;
     this.#place = place;
   }
 
-  holdRow(): void {
-    this.#rows++;
-    this.#budget.hold(this.#valuesPerRow, this.#place);
+  holdRow(row: readonly Value[]): void {
+    const values = this.#sizeOf(row);
+    this.#values += values;
+    this.#budget.hold(values, this.#place);
   }
 
-  releaseRows(count: number): void {
-    this.#rows -= count;
-    this.#budget.release(count * this.#valuesPerRow);
+  releaseRow(row: readonly Value[]): void {
+    this.#release(this.#sizeOf(row));
   }
 
   releaseAll(): void {
-    this.releaseRows(this.#rows);
+    this.#release(this.#values);
+  }
+
+  #release(values: number): void {
+    this.#values -= values;
+    this.#budget.release(values);
   }
 }
 

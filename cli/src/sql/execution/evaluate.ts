@@ -3,10 +3,11 @@ import { refusal } from '../refusal.js';
 import type { Expression, ExpressionOf, Value } from '../statement.js';
 import { calculateIntegers, calculateReals } from './arithmetic.js';
 import { compileColumn, type Evaluate, type Execution } from './execution.js';
+import { compileCall } from './functions.js';
 import { LikePattern } from './like.js';
 import { and, asPredicate, comparison, InSet, not, or, type Predicate } from './logic.js';
-import { compileExists, compileInSelect } from './subqueries.js';
-import { describeType, toNumeric } from './values.js';
+import { compileExists, compileInSelect, compileScalarSelect } from './subqueries.js';
+import { compare, describeType, toNumeric } from './values.js';
 
 /**
  * Is asked for each node of an expression, from the top down, and may compile it in its own way: that is how aggregates
@@ -38,6 +39,15 @@ export function compile(expression: Expression, execution: Execution, substitute
       return not(compilePredicate(operands[0]!));
     case 'coalesce':
       return compileCoalesce(operands.map(compileOperand));
+    case 'nullif':
+      return compileNullif(compileOperand(operands[0]!), compileOperand(operands[1]!));
+    case 'case': {
+      const conditions = operands.slice(0, expression.conditionCount).map(compilePredicate);
+      return compileCase(conditions, operands.slice(conditions.length).map(compileOperand));
+    }
+    case 'cast':
+    case 'function':
+      return compileCall(expression, operands.map(compileOperand), execution);
     case 'in':
       return compileIn(operands, compileOperand);
     case 'like':
@@ -46,6 +56,8 @@ export function compile(expression: Expression, execution: Execution, substitute
       return compileExists(expression.select, execution);
     case 'inSelect':
       return compileInSelect(compileOperand(operands[0]!), expression.select, execution);
+    case 'scalarSelect':
+      return compileScalarSelect(expression, execution);
     case 'aggregate':
       throw new Error('an aggregate is computed by its group');
   }
@@ -83,6 +95,22 @@ function compileCoalesce(operands: readonly Evaluate[]): Evaluate {
       if (value !== null) return value;
     }
     return null;
+  };
+}
+
+function compileNullif(left: Evaluate, right: Evaluate): Evaluate {
+  return () => {
+    const value = left();
+    return compare(value, right()) === 0 ? null : value;
+  };
+}
+
+/** Evaluates only the result that it returns. The last one is that of `else`. */
+function compileCase(conditions: readonly Predicate[], results: readonly Evaluate[]): Evaluate {
+  return () => {
+    let index = 0;
+    while (index < conditions.length && conditions[index]!() !== true) index++;
+    return results[index]!();
   };
 }
 

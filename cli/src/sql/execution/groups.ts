@@ -22,11 +22,13 @@ import {
   type ExpressionOf,
   type Select,
   type Subquery,
+  type Value,
 } from '../statement.js';
-import { aggregateState, singleValueState, type State } from './aggregates.js';
+import { aggregateState, singleValueState, type State, type StateMemory } from './aggregates.js';
 import { placeOfSelect } from './budget.js';
 import { compile, compileFilter, type Substitute } from './evaluate.js';
 import type { Advance, Evaluate, Execution } from './execution.js';
+import { compileRow, textSizeOf, textSizeOfRow } from './text-size.js';
 import { keyOf } from './values.js';
 
 /** Something that is computed from all rows of a group. */
@@ -49,7 +51,8 @@ const VALUES_PER_STATE = 6;
 export class Groups {
   readonly #select: Select;
   readonly #execution: Execution;
-  readonly #keys: readonly Evaluate[];
+  readonly #evaluateKeys: () => readonly Value[];
+  readonly #textSizeOfKeys: (keys: readonly Value[]) => number;
   readonly #measures: Measure[] = [];
   readonly #passesHaving: () => boolean;
   #current: Group | undefined;
@@ -58,7 +61,9 @@ export class Groups {
   constructor(select: Select, execution: Execution) {
     this.#select = select;
     this.#execution = execution;
-    this.#keys = select.groupBy!.map((key) => compile(key, execution));
+    const keys = select.groupBy!.map((key) => compile(key, execution));
+    this.#evaluateKeys = compileRow(select.groupBy!, keys, execution);
+    this.#textSizeOfKeys = textSizeOfRow(select.groupBy!);
     this.#passesHaving = compileFilter(select.having === undefined ? [] : [select.having], execution, this.substitute);
   }
 
@@ -90,24 +95,25 @@ export class Groups {
 
   #collect(advanceJoin: Advance): ReadonlyMap<unknown, Group> {
     const groups = new Map<unknown, Group>();
-    const keys = this.#keys;
+    const hasKeys = this.#select.groupBy!.length > 0;
     const measures = this.#measures;
     while (advanceJoin()) {
-      const key = keys.length === 0 ? null : keyOf(keys.map((evaluate) => evaluate()));
+      const keys = this.#evaluateKeys();
+      const key = hasKeys ? keyOf(keys) : null;
       let group = groups.get(key);
       if (group === undefined) {
-        group = this.#createGroup();
+        group = this.#createGroup(keys);
         groups.set(key, group);
       }
       for (let i = 0; i < measures.length; i++) group.states[i]!.add(measures[i]!.input());
     }
-    if (keys.length === 0 && groups.size === 0) groups.set(null, { ...this.#createGroup(), firstRows: [] });
+    if (!hasKeys && groups.size === 0) groups.set(null, { ...this.#createGroup([]), firstRows: [] });
     return groups;
   }
 
-  #createGroup(): Group {
+  #createGroup(keys: readonly Value[]): Group {
     const firstRows = this.#select.sources.map(({ slot }) => this.#execution.currentRows[slot]);
-    this.#hold(this.#keys.length + firstRows.length + VALUES_PER_STATE * this.#measures.length);
+    this.#hold(keys.length + this.#textSizeOfKeys(keys) + firstRows.length + VALUES_PER_STATE * this.#measures.length);
     return { firstRows, states: this.#measures.map(({ createState }) => createState()) };
   }
 
@@ -120,6 +126,10 @@ export class Groups {
   #hold(values: number): void {
     this.#heldValues += values;
     this.#execution.budget.hold(values, placeOfSelect(this.#select));
+  }
+
+  #memoryFor(input: Expression): StateMemory {
+    return { hold: (values) => this.#hold(values), textSize: textSizeOf(input) };
   }
 
   #isKey(node: Expression): boolean {
@@ -135,13 +145,14 @@ export class Groups {
     const [operand] = aggregate.operands;
     // `count(*)` counts a value that is never null.
     const input = operand === undefined ? () => true : compile(operand, this.#execution);
-    const holdValue = (): void => this.#hold(1);
-    return this.#addMeasure({ input, createState: () => aggregateState(aggregate, holdValue) });
+    const memory = this.#memoryFor(operand ?? aggregate);
+    return this.#addMeasure({ input, createState: () => aggregateState(aggregate, memory) });
   }
 
   #compileSingleValue(node: Expression): Evaluate {
     const input = compile(node, this.#execution);
-    return this.#addMeasure({ input, createState: () => singleValueState(node, input) });
+    const memory = this.#memoryFor(node);
+    return this.#addMeasure({ input, createState: () => singleValueState(node, input, memory) });
   }
 
   /**

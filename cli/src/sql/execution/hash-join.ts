@@ -1,9 +1,10 @@
 // A hash join. Unlike that of `memoir/query`, its keys may be any expressions, and `is` matches null with null.
 import type { Row } from '../../data/schema.js';
-import type { Source, Value } from '../statement.js';
+import type { Expression, Source, Value } from '../statement.js';
 import type { Comparison } from './conditions.js';
 import { compile } from './evaluate.js';
 import type { Execution } from './execution.js';
+import { compileRow, textSizeOfRow } from './text-size.js';
 import { keyOf } from './values.js';
 
 /** The key of rows that can match no others. */
@@ -21,18 +22,26 @@ export function compileHashJoin(
   equalities: readonly Comparison[],
   execution: Execution,
 ): () => readonly Row[] {
-  const probeKey = compileKey(equalities, 'right', execution);
+  const buildSide = equalities.map(({ left }) => left);
+  const probeSide = equalities.map(({ right }) => right);
+  const probeValues = compileSide(probeSide, execution);
+  const equalsNothing = (value: Value, i: number): boolean => value === null && equalities[i]!.operator === '=';
+  const joinKeyOf = (values: readonly Value[]): unknown => (values.some(equalsNothing) ? NO_MATCH : keyOf(values));
 
   function build(): ReadonlyMap<unknown, readonly Row[]> {
-    const buildKey = compileKey(equalities, 'left', execution);
+    const buildValues = compileSide(buildSide, execution);
+    const textSize = textSizeOfRow(buildSide);
     const rowsByKey = new Map<unknown, Row[]>();
     for (const row of readRows()) {
       execution.currentRows[source.slot] = row;
-      const key = buildKey();
+      const values = buildValues();
+      const key = joinKeyOf(values);
       if (key === NO_MATCH) continue;
       const bucket = rowsByKey.get(key);
-      if (bucket === undefined) rowsByKey.set(key, [row]);
-      else bucket.push(row);
+      if (bucket === undefined) {
+        execution.budget.hold(textSize(values), source.place);
+        rowsByKey.set(key, [row]);
+      } else bucket.push(row);
     }
     return rowsByKey;
   }
@@ -40,16 +49,11 @@ export function compileHashJoin(
   let hashTable: ReadonlyMap<unknown, readonly Row[]> | undefined;
   return () => {
     hashTable ??= build();
-    return hashTable.get(probeKey()) ?? [];
+    return hashTable.get(joinKeyOf(probeValues())) ?? [];
   };
 }
 
-/** Compiles one side of the equalities to a key for the current rows. */
-function compileKey(equalities: readonly Comparison[], side: 'left' | 'right', execution: Execution): () => unknown {
-  const operands = equalities.map((equality) => compile(equality[side], execution));
-  const equalsNothing = (value: Value, i: number): boolean => value === null && equalities[i]!.operator === '=';
-  return () => {
-    const values = operands.map((evaluate) => evaluate());
-    return values.some(equalsNothing) ? NO_MATCH : keyOf(values);
-  };
+function compileSide(side: readonly Expression[], execution: Execution): () => readonly Value[] {
+  const operands = side.map((operand) => compile(operand, execution));
+  return compileRow(side, operands, execution);
 }

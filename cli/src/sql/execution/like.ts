@@ -1,3 +1,5 @@
+import { unitsOf } from './text.js';
+
 // The parts of a pattern are code points, or one of these negative numbers.
 /** `%` */
 const ANY_TEXT = -1;
@@ -55,13 +57,13 @@ export class LikePattern {
         retryTextIndex = textIndex;
         retryPartIndex = partIndex;
       } else if (part === ANY_CHARACTER || part === this.#fold(code)) {
-        textIndex += lengthOf(code);
+        textIndex += unitsOf(code);
         partIndex++;
       } else {
         if (!canRetry) return false;
         const repeatedComparisons = partIndex - retryPartIndex;
         if (repeatedComparisons > 0) spend(repeatedComparisons / COMPARISONS_PER_STEP);
-        retryTextIndex += lengthOf(text.codePointAt(retryTextIndex)!);
+        retryTextIndex += unitsOf(text.codePointAt(retryTextIndex)!);
         textIndex = retryTextIndex;
         partIndex = retryPartIndex;
       }
@@ -73,11 +75,6 @@ export class LikePattern {
   #literal(character: string): number {
     return this.#fold(character.codePointAt(0)!);
   }
-}
-
-/** The number of UTF-16 units of a code point. */
-function lengthOf(code: number): number {
-  return code > 0xffff ? 2 : 1;
 }
 
 function foldAscii(code: number): number {

@@ -25,6 +25,8 @@ function isStrictIn(expression: Expression, source: Source): boolean {
     case 'comparison':
       return expression.operator !== 'is' && expression.operands.some(isStrict);
     case 'arithmetic':
+    case 'cast':
+    case 'function':
     case 'like':
     case 'not':
       return expression.operands.some(isStrict);

@@ -7,6 +7,7 @@ import { Groups } from './groups.js';
 import { planJoin } from './join-order.js';
 import { compileJoin } from './join.js';
 import { sortRows, type Tuple } from './sort.js';
+import { compileRow, textSizeOfRow } from './text-size.js';
 import { addIfNew, keyOf } from './values.js';
 
 /** The memory of a row without its values, counted in values. */
@@ -19,11 +20,15 @@ export function compileSelect(select: Select, execution: Execution): RunSelect {
   const startJoin = compileJoin(plan, execution);
   const groups = select.groupBy === undefined ? undefined : new Groups(select, execution);
   // Until it is returned, a row has the values of its sort keys before those of its outputs.
-  const columns = [...orderBy, ...outputs].map(({ expression }) => compile(expression, execution, groups?.substitute));
+  const expressions = [...orderBy, ...outputs].map(({ expression }) => expression);
+  const columns = expressions.map((expression) => compile(expression, execution, groups?.substitute));
+  const evaluateRow = compileRow(expressions, columns, execution);
+  const textSize = textSizeOfRow(expressions);
+  const sizeOf = (row: Tuple): number => ROW_OVERHEAD + row.length + textSize(row);
   const isSorted = orderBy.length > 0;
 
   function* evaluateRows(advance: Advance): Generator<Tuple> {
-    while (advance()) yield columns.map((evaluate) => evaluate());
+    while (advance()) yield evaluateRow();
   }
 
   function rowsBeforeLimit(memory: HeldRows): Iterable<Tuple> {
@@ -36,7 +41,7 @@ export function compileSelect(select: Select, execution: Execution): RunSelect {
 
   return function* () {
     if (limit === 0) return;
-    const memory = new HeldRows(execution.budget, ROW_OVERHEAD + columns.length, placeOfSelect(select));
+    const memory = new HeldRows(execution.budget, sizeOf, placeOfSelect(select));
     try {
       let position = 0;
       for (const row of rowsBeforeLimit(memory)) {
@@ -54,7 +59,7 @@ function* distinctRows(rows: Iterable<Tuple>, memory: HeldRows): Generator<Tuple
   const seen = new Set<unknown>();
   for (const row of rows) {
     if (!addIfNew(seen, keyOf(row))) continue;
-    memory.holdRow();
+    memory.holdRow(row);
     yield row;
   }
 }

@@ -27,12 +27,11 @@ export function sortRows(rows: Iterable<Tuple>, select: Select, presortedKeys: n
     if (kept.length >= wanted && comparePresorted(previous!, row) !== 0) break;
     previous = row;
     if (cutoff !== undefined && compareRows(row, cutoff) >= 0) continue;
-    memory.holdRow();
+    memory.holdRow(row);
     kept.push(row);
     if (kept.length >= 2 * wanted + SLACK_ROWS) {
       kept.sort(compareRows);
-      memory.releaseRows(kept.length - wanted);
-      kept.length = wanted;
+      for (const dropped of kept.splice(wanted)) memory.releaseRow(dropped);
       cutoff = kept.at(-1);
     }
   }

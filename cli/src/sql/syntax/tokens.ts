@@ -51,6 +51,13 @@ export class Tokens {
     return tokens.find(({ text }) => text.toLowerCase() === keyword)?.start ?? location;
   }
 
+  /** True if two locations are within the same number of parentheses. */
+  haveSameDepth(a: number, b: number): boolean {
+    const between = this.#tokens.slice(this.#indexAt(Math.min(a, b)), this.#indexAt(Math.max(a, b)));
+    const count = (symbol: string): number => between.filter(({ text }) => text === symbol).length;
+    return count('(') === count(')');
+  }
+
   /** Names that follow each other from a location on, as they were typed. The tree has them in lower case. */
   spell(location: number, names: readonly string[]): readonly string[] {
     let next = this.#indexAt(location);

@@ -14,7 +14,6 @@ const NODE_NAMES: Readonly<Record<string, string>> = {
   RangeSubselect: 'a subquery in FROM',
   RangeTableSample: 'TABLESAMPLE',
   RowExpr: 'a row of several values',
-  TypeCast: 'CAST',
 };
 
 const SET_OPERATIONS = { SETOP_UNION: 'UNION', SETOP_INTERSECT: 'INTERSECT', SETOP_EXCEPT: 'EXCEPT' } as const;
