@@ -15,6 +15,7 @@ import type { Outcome, TransactMethods } from '../store/store-types.js';
 import { compact, dryRun, together } from '../store/writes.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';
 import type { OutboxProcessor } from '../features/effects/outbox-processor.js';
+import { OLD_EVENTS, oldEventsOf, type OldEvents } from '../features/events/old-events.js';
 import { WRITTEN_BATCHES, type WrittenBatches } from '../features/undo/actor-stacks.js';
 import {
   COMMAND_STACKS,
@@ -109,6 +110,11 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   /** For `serve`. */
   [COMMAND_STACKS](names: CommandNames): CommandStacks {
     return new LoggedCommandStacks(this.#parts, names);
+  }
+
+  /** For `serve`. */
+  [OLD_EVENTS](): OldEvents | undefined {
+    return oldEventsOf(this.#parts);
   }
 
   with<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): DryRun<S, A, E> {

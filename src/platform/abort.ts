@@ -64,7 +64,17 @@ export class Cancellation implements Abort {
   }
 }
 
-/** The result of a promise, or an error as soon as a signal aborts. */
+/**
+ * The result of a promise, or an error as soon as a signal aborts.
+ *
+ * @example
+ * ```ts
+ * import { unlessAborted } from 'memoir/internal';
+ *
+ * const { signal } = new AbortController();
+ * console.log(await unlessAborted(Promise.resolve(7), signal, () => new Error('aborted'))); // 7
+ * ```
+ */
 export async function unlessAborted<A>(work: Promise<A>, signal: AbortSignal, error: () => Error): Promise<A> {
   let stopListening: (() => void) | undefined;
   const aborted = new Promise<never>((_resolve, reject) => {

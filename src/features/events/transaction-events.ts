@@ -8,6 +8,7 @@ import {
   type OpenStream,
   type StreamHeads,
 } from './emitted-events.js';
+import { LoggedStream, type StreamScan } from './event-stream.js';
 import type { StreamReader } from './stream-state/stream-reader.js';
 import type { ReadRow } from './stream-state/stream-tables.js';
 import { TransactionStream } from './stream-state/transaction-stream.js';
@@ -28,6 +29,8 @@ export interface EventContext {
 export class TransactionEvents implements BatchEvents {
   /** The streams that it truncates, each with the first position that stays. */
   truncations: Map<string, number> | undefined;
+  /** Set if the caller of the transaction loads the events that are not in memory. */
+  scanOf: ((stream: string) => StreamScan) | undefined;
   readonly #tx: OpenTransaction;
   readonly #context: EventContext;
   readonly #emitted: EmittedEvents;
@@ -62,6 +65,7 @@ export class TransactionEvents implements BatchEvents {
     const own = this.emitted.inStream(name, this.#tx);
     const { openStream, streamState, rows } = this.#context;
     const logged = openStream(name, this.emitted.headOf(name), own);
+    if (this.scanOf !== undefined) LoggedStream.useScan(logged, this.scanOf(name));
     const truncated = (): number => this.truncations?.get(name) ?? 1;
     return new TransactionStream(streamState.openIn(logged, rows, own, truncated), this);
   }

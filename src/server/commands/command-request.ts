@@ -6,6 +6,8 @@ import type { CommandTurns } from './command-turns.js';
 export class CommandRequest {
   /** Whether the store has caught up with its log since the request arrived. */
   hasSynced = false;
+  /** The next job starts only when this has resolved. */
+  barrier: Promise<void> | undefined;
   readonly #turns: CommandTurns;
   readonly #closed: AbortSignal;
 
@@ -42,6 +44,14 @@ export class CommandRequest {
           (error: unknown) => () => steps.throw(error),
         );
     }
+  }
+
+  /** Like `run`, but no further job starts until the steps have ended, and none at all if they fail. */
+  async runBeforeNextJob(steps: Steps<void>): Promise<void> {
+    const running = this.run(steps);
+    this.barrier = running;
+    await running;
+    if (this.barrier === running) this.barrier = undefined;
   }
 
   #untilAbort(pause: Promise<void>): Promise<void> {

@@ -1,5 +1,5 @@
 import type { Call, CallResult } from '../../commands/run-once.js';
-import type { Position } from '../../entries/index.js';
+import type { Meta, Position, Tables, Transaction } from '../../entries/index.js';
 import type { CommandRequest } from './command-request.js';
 import type { ServedCommand } from './served-command.js';
 
@@ -12,6 +12,16 @@ export interface Job {
   readonly inputBytes: number;
   readonly call: Call;
   readonly request: CommandRequest;
+}
+
+/** What a job does in its transaction. */
+export interface Work {
+  readonly run: (tx: Transaction<Tables>) => unknown;
+  /** Added to the `meta` of its batch, depending on the outcome. */
+  readonly acceptedMeta?: Meta;
+  readonly rejectedMeta?: Meta;
+  /** Replaces an error of the transaction before it becomes the outcome. */
+  readonly explain?: (error: unknown) => unknown;
 }
 
 export interface Executed {

@@ -2,6 +2,7 @@
 //
 // Invariants:
 // - They start in order, without waiting for each other's outcomes, so that they share a sync or a round of consensus.
+// - One that has to load events delays the next until it has run with them.
 // - Each starts in a turn of its user, and only if its outcome has room or it is a repetition.
 // - After one has been refused, only repetitions start: no command overtakes the refused one.
 
@@ -73,7 +74,7 @@ function* startGroup(
     else if (typeof admission !== 'string') return { started, refusal: admission };
     else {
       started.push(start(job, admission, runner));
-      yield;
+      yield job.request.barrier;
     }
   }
   return { started };

@@ -3,7 +3,8 @@ import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '
 import { MemoirError } from '../../entries/index.js';
 import type { ErrorCode, Meta, Tables, Transaction } from '../../entries/index.js';
 import { ProblemError } from '../http/problems.js';
-import type { Executed, Job } from './executor.js';
+import { EventLoader } from './event-loader.js';
+import type { Executed, Job, Work } from './executor.js';
 
 interface Committed {
   readonly offset: number;
@@ -16,16 +17,6 @@ export interface WritableStore {
   sync?(): Promise<void>;
   with(body: (tx: Transaction<Tables>) => number): { readonly result: number };
   transact(body: (tx: Transaction<Tables>) => CallResult, options: { meta: Meta }): Committed | Promise<Committed>;
-}
-
-/** What a job does in its transaction. */
-export interface Work {
-  readonly run: (tx: Transaction<Tables>) => unknown;
-  /** Added to the `meta` of its batch, depending on the outcome. */
-  readonly acceptedMeta?: Meta;
-  readonly rejectedMeta?: Meta;
-  /** Replaces an error of the transaction before it becomes the outcome. */
-  readonly explain?: (error: unknown) => unknown;
 }
 
 /** These say nothing about a command. Its outcome stays open, and the client sends it again. */
@@ -47,10 +38,12 @@ const REFUSED_WRITES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['Conflict', '
 export class StoreExecutor {
   readonly #store: WritableStore;
   readonly #onError: (error: unknown) => void;
+  readonly #loader: EventLoader;
 
   constructor(store: WritableStore, onError: (error: unknown) => void) {
     this.#store = store;
     this.#onError = onError;
+    this.#loader = new EventLoader(store, onError);
   }
 
   /** A store does not show its `clock`, so this asks a dry run. */
@@ -59,7 +52,11 @@ export class StoreExecutor {
   }
 
   /** @param work by default, the handler of the command */
-  async execute(job: Job, work = handlerWork(job)): Promise<Executed> {
+  execute(job: Job, work = handlerWork(job)): Promise<Executed> {
+    return this.#loader.execute(job.request, work, (withEvents) => this.#commit(job, withEvents));
+  }
+
+  async #commit(job: Job, work: Work): Promise<Executed> {
     const { command, call, request } = job;
     const { hasSynced } = request;
     const added = call.refusal === undefined ? work.acceptedMeta : work.rejectedMeta;
@@ -90,14 +87,14 @@ export class StoreExecutor {
         await this.#store.sync();
         request.hasSynced = true;
         request.context.check();
-        return await this.execute(job, work);
+        return await this.#commit(job, work);
       }
       const error = work.explain?.(thrown) ?? thrown;
       if (!(error instanceof Rejection) && !isRefusedWrite(error)) this.#onError(error);
       if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') throw needsNewerRelease();
       const refusal = refusalAfter(call, error);
       if (refusal === undefined) throw new MemoirError('LogRefused', 'an outcome cannot be stored', { cause: error });
-      return await this.execute({ ...job, call: { ...call, refusal } }, work);
+      return await this.#commit({ ...job, call: { ...call, refusal } }, work);
     }
   }
 }

@@ -19,9 +19,9 @@ import {
   type UndoStep,
 } from '../../entries/internal.js';
 import { UNDO, type UndoResult } from '../../protocol/undo.js';
-import type { Executed, Job } from './executor.js';
+import type { Executed, Job, Work } from './executor.js';
 import type { ServedCommand } from './served-command.js';
-import { isRefusedWrite, type StoreExecutor, type Work } from './store-executor.js';
+import { isRefusedWrite, type StoreExecutor } from './store-executor.js';
 
 /** A method of stores that have `undo`. */
 const COMMAND_STACKS = Symbol.for('memoir.commandStacks');

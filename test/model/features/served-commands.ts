@@ -10,8 +10,9 @@ import { anyOf, expectMatch, expectTrue } from '../harness/match.js';
 import type { Draft } from '../harness/model.js';
 import { Refusal } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
-import type { Row, Store } from '../harness/store-types.js';
+import type { Row, Store, Tx } from '../harness/store-types.js';
 import type { Script } from '../harness/transactions.js';
+import { STREAMS } from './events.js';
 import { drawScript, TEXTS } from './rows.js';
 import { hasRoom, ID_MS, sessionOf, storedFor, type Identity } from './stored-outcomes.js';
 
@@ -22,6 +23,8 @@ const IDS = ['i1', 'i2', 'i3', 'i4', 'i5', 'i6'];
 interface Plan extends Script {
   readonly note?: string;
   readonly isRejected: boolean;
+  /** It also reads this stream, if the log has all its events. */
+  readonly stream?: string;
 }
 
 interface Sent {
@@ -42,11 +45,18 @@ export const servedCommands = feature({
     const handlers = new Map<Store, ServerHandler>();
     const errors: unknown[] = [];
 
+    function runPlan(tx: Tx, plan: Plan): unknown[] {
+      const returned = transactions.runCalls(tx, plan);
+      const hasAllEvents = world.features.has('history on disk') && model.keptFrom === 1;
+      if (plan.stream === undefined || !hasAllEvents) return returned;
+      return [...returned, Array.from(tx.stream(plan.stream).read(), ({ data }) => data['no'])];
+    }
+
     const commands = {
       planned: commandOn({}).forUser()(t.number, (tx, input) => {
         const plan = plans[input]!;
         results.set(input, undefined);
-        results.set(input, transactions.runCalls(tx as never, plan));
+        results.set(input, runPlan(tx as never, plan));
         if (plan.isRejected) throw new Rejection('Planned', 'as planned', plan.note);
         return plan.note;
       }),
@@ -117,7 +127,7 @@ export const servedCommands = feature({
         outcome: { ...identity, code, note } as Row,
       };
       const body = (draft: Draft): unknown => {
-        const result = transactions.runCalls(draft.tx, plan);
+        const result = runPlan(draft.tx, plan);
         if (plan.isRejected) throw new Refusal('Planned');
         return result;
       };
@@ -136,6 +146,7 @@ export const servedCommands = feature({
         ...drawScript(random, world),
         ...(random.bool(0.7) && { note: random.pick(TEXTS) }),
         isRejected: random.bool(0.25),
+        ...(random.bool(0.7) && { stream: random.pick(STREAMS) }),
       })),
     });
 

@@ -1,0 +1,101 @@
+// A synchronous transaction cannot wait for a shared log. Its caller can run it, load the events that it has missed,
+// and run it again.
+
+import { sizeOf } from '../../codecs/values/plain-data.js';
+import type { ScannedStream } from '../../log/archive.js';
+import type { Abort } from '../../platform/abort.js';
+import type { Pacer } from '../../platform/pacer.js';
+import type { Steps } from '../../platform/steps.js';
+import { PublicTransaction } from '../../txn/transaction.js';
+import { SlicedRead } from '../past-states/sliced-read.js';
+import type { EventParts } from './events-feature.js';
+import { eventsOf } from './transaction-events.js';
+
+/** The key of a store's method that creates `OldEvents`. */
+export const OLD_EVENTS = Symbol.for('memoir.oldEvents');
+
+/** The events outside the memory that were loaded for the runs of one transaction. */
+export interface OldEvents {
+  /** An estimate of their memory. */
+  readonly bytes: number;
+  /** Lets a run read them. It adds to `missing` each stream of which it needs more, and must then not be committed. */
+  provide(tx: object, missing: Set<string>): void;
+  /** @throws (rejects) `WaitAborted`, `LineageChanged`, and the errors of the log */
+  load(stream: string, signal: Abort): Promise<void>;
+  release(): void;
+}
+
+/** Undefined if transactions can read all events that the store retains. */
+export function oldEventsOf(parts: EventParts): OldEvents | undefined {
+  const canMiss = parts.settings.events.size > 0 && parts.retained.archive?.isSync === false;
+  return canMiss ? new LoadedStreams(parts) : undefined;
+}
+
+class LoadedStreams implements OldEvents {
+  bytes = 0;
+  readonly #parts: EventParts;
+  readonly #streams = new Map<string, { readonly found: ScannedStream; readonly bytes: number }>();
+  /** Of the log from which they were loaded. */
+  #version: number;
+  #unpin: (() => void) | undefined;
+
+  constructor(parts: EventParts) {
+    this.#parts = parts;
+    this.#version = parts.retained.version;
+  }
+
+  provide(tx: object, missing: Set<string>): void {
+    this.#dropIfOutdated();
+    eventsOf(PublicTransaction.openOf(tx as PublicTransaction)).scanOf = (name) => ({
+      found: this.#streams.get(name)?.found,
+      onMissing: () => void missing.add(name),
+    });
+  }
+
+  load(stream: string, signal: Abort): Promise<void> {
+    return new SlicedRead(this.#parts, signal).run((pacer) => this.#load(stream, pacer));
+  }
+
+  release(): void {
+    this.#streams.clear();
+    this.bytes = 0;
+    this.#unpin?.();
+    this.#unpin = undefined;
+  }
+
+  *#load(name: string, pacer: Pacer): Steps<void> {
+    const { retained, retention } = this.#parts;
+    this.#dropIfOutdated();
+    const earlier = this.#streams.get(name);
+    if (earlier !== undefined) {
+      // New events have left the memory since the earlier load. In a busy stream, that could happen after every load.
+      const next = retained.head + 1;
+      this.#unpin ??= retention.pinBatches('a command that loads events', () => next);
+    }
+    const found = yield* retained.archive!.scanStream(name, pacer);
+    const bytes = yield* bytesOf(found, pacer);
+    this.#streams.set(name, { found, bytes });
+    this.bytes += bytes - (earlier?.bytes ?? 0);
+  }
+
+  /** No event outlives an erasure or a restore. */
+  #dropIfOutdated(): void {
+    const { version } = this.#parts.retained;
+    if (version !== this.#version) this.release();
+    this.#version = version;
+  }
+}
+
+/** An event keeps its whole batch in memory. */
+function* bytesOf(stream: ScannedStream, pacer: Pacer): Steps<number> {
+  let bytes = 0;
+  let countedOffset = 0;
+  let event = stream.atOrAfter(1, Infinity);
+  while (event !== undefined) {
+    if (event.offset > countedOffset) bytes += sizeOf(event.batch);
+    countedOffset = event.offset;
+    if (pacer.isDue()) yield pacer.pause();
+    event = stream.atOrAfter(event.position + 1, Infinity);
+  }
+  return bytes;
+}
