@@ -35,7 +35,7 @@ export class EventLoader {
   readonly #store: StoreWithEvents;
   readonly #onError: (error: unknown) => void;
   /** By user: resolves when all loads that were asked for have ended. */
-  readonly #queues = new Map<string, Promise<void>>();
+  readonly #queues = new Map<string, Promise<unknown>>();
 
   constructor(store: object, onError: (error: unknown) => void) {
     this.#store = store;
@@ -88,7 +88,7 @@ export class EventLoader {
     const { userId, signal } = context;
     const earlier = this.#queues.get(userId) ?? Promise.resolve();
     const loaded = unlessAborted(earlier.then(load), signal, () => signal.reason as Error);
-    const ended = Promise.allSettled([earlier, loaded]).then(() => {
+    const ended = Promise.allSettled([earlier, loaded]).finally(() => {
       if (this.#queues.get(userId) === ended) this.#queues.delete(userId);
     });
     this.#queues.set(userId, ended);

@@ -153,7 +153,7 @@ describe('a served command on a shared log, whose events are not in memory,', ()
 
   it('is rejected if they were deleted', async () => {
     const { store, send } = await withOldStreams();
-    await store.compact(3);
+    store.compact(3);
     expect(await send('c', ['append', 'a'], ['append', 'b'])).toEqual(['OffsetCompacted', '34+']);
   });
 
