@@ -84,6 +84,8 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
     const known = [
       ...Object.keys(manifest.exports).map((name) => name.replace('.', 'memoir')),
       ...Object.keys(manifest.peerDependencies),
+      '@opentelemetry/api',
+      '@opentelemetry/sdk-trace-node',
       'zod',
       'zod/v3',
       'valibot',

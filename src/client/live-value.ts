@@ -1,3 +1,5 @@
+import { detached } from '../entries/internal.js';
+
 import type { Observer } from 'rxjs';
 
 /** A value with its observers, as a `BehaviorSubject` of RxJS is, which would add a kilobyte to a page. */
@@ -20,7 +22,7 @@ export class LiveValue<A> {
   next(value: A): void {
     this.value = value;
     // An observer that is added meanwhile has the value already.
-    for (const observer of Array.from(this.#observers)) observer.next(value);
+    for (const observer of Array.from(this.#observers)) detached(() => observer.next(value));
   }
 
   /** @param end tells an observer why no value follows */
@@ -28,6 +30,6 @@ export class LiveValue<A> {
     this.#end ??= end;
     const observers = Array.from(this.#observers);
     this.#observers.clear();
-    observers.forEach(end);
+    detached(() => observers.forEach(end));
   }
 }

@@ -1,5 +1,6 @@
 import type { Observable } from 'rxjs';
 
+import { detached } from '../entries/internal.js';
 import { MemoirError, type Position, type Tables } from '../entries/core.js';
 import type { Commands } from '../entries/commands.js';
 import { queryOn, type Query } from '../entries/query.js';
@@ -50,7 +51,7 @@ export class SyncedClient {
   constructor(options: AnyOptions) {
     const { url, tables, user, lingerMs = 5000, mode = 'development' } = options;
     this.#tables = tables;
-    const onError = (this.#onError = (error: unknown): void => void report(error, options.onError));
+    const onError = (this.#onError = (error: unknown): void => void detached(() => report(error, options.onError)));
     const post = poster(options, onError);
     const queue = this.#queue;
     const commands = (this.#commands = new ClientCommands((options.commands ?? {}) as Commands<Tables>, user));
@@ -67,7 +68,7 @@ export class SyncedClient {
       onChange: () => this.#receiver.loop.wake(),
       onError,
     }));
-    const storage = (this.#storage = this.#openStorage(options));
+    const storage = (this.#storage = detached(() => this.#openStorage(options)));
     const onChange = (isOnline: boolean): void => this.#onReceived(isOnline);
     this.#receiver = new Receiver({
       url,
@@ -138,7 +139,7 @@ export class SyncedClient {
       if (this.#closed !== undefined) throw closedError();
       const command = this.#queue.add({ ...this.#commands.prepare(name, input), at: Date.now() }, { resolve, reject });
       this.#storage?.add(command);
-      this.#replica.showNew(command);
+      detached(() => this.#replica.showNew(command));
       this.#sender.loop.wake();
       this.#publish();
     });

@@ -8,6 +8,7 @@ export type { OldEvents } from '../features/events/old-events.js';
 export type { CommandNames, CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { AnyBatch, AnyChange } from '../log/batch.js';
 export { onAbort, unlessAborted } from '../platform/abort.js';
+export { detached } from '../platform/async-context.js';
 export { binarySearch } from '../platform/binary-search.js';
 export { recognizeAcrossCopies } from '../platform/copies.js';
 export { platform, startTimer } from '../platform/platform.js';

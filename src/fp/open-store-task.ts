@@ -20,7 +20,7 @@ import type { SharedLogPlan } from '../entries/log-shared.js';
 import { taskOf } from './outcomes.js';
 
 /**
- * `openStore` as a `TaskEither`. Each run of the task opens a store, of the kind that `openStore` gives for the options.
+ * `openStore` as a `TaskEither`. Each run opens a store, of the kind that `openStore` gives for the options.
  *
  * @param options as for `openStore`
  * @returns `left` with a `MemoirError`, such as `LogLocked`; `right` with the store

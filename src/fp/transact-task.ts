@@ -17,7 +17,7 @@ import { rightOrThrow, taskOf } from './outcomes.js';
 import type { Transacted } from './try-transact.js';
 
 /**
- * `transact` as a `TaskEither`, for any store that can write. Each run of the task is one transaction. It is rolled back
+ * `transact` as a `TaskEither`, for any store that can write. Each run is one transaction. It is rolled back
  * if the body returns `left` or throws; a `MemoirError` becomes `left`, and any other error rejects the task.
  *
  * @param store the store to write to

@@ -1,6 +1,6 @@
 import { MemoirError } from '../entries/index.js';
 import type { Batch, Events, ReadableStore, Store, Tables, VerifiedSnapshot } from '../entries/index.js';
-import { binarySearch, concatBytes, platform, startTimer } from '../entries/internal.js';
+import { detached, binarySearch, concatBytes, platform, startTimer } from '../entries/internal.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
 import { INSPECT, readOnlyStore } from './read-only-store.js';
@@ -95,7 +95,7 @@ export class ReplicatedFsm {
   apply(entry: Entry): Answer<unknown> {
     this.#checkNotRestoring('apply');
     try {
-      return this.#applier.apply(entry);
+      return detached(() => this.#applier.apply(entry));
     } finally {
       if (this.#waits.size > 0) this.#wake();
     }
@@ -110,7 +110,7 @@ export class ReplicatedFsm {
       for (let from = 0; from < entries.length; from += GROUP_MAX) {
         this.#store.together(() => {
           const end = Math.min(from + GROUP_MAX, entries.length);
-          for (let i = from; i < end; i++) answers.push(this.#applier.apply(entries[i]));
+          for (let i = from; i < end; i++) answers.push(detached(() => this.#applier.apply(entries[i])));
         });
       }
     } finally {

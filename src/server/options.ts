@@ -49,7 +49,7 @@ export interface ServeOptions<
   /** Tells a process that cannot write where to forward commands. Cookies and other headers are forwarded too. */
   readonly forward?: Forward;
   /**
-   * Records a W3C `traceparent` and `tracestate` in the `meta` of each command, and gives them to its handler as `trace`.
+   * Records a W3C `traceparent` and `tracestate` in the `meta` of each command, whose handler gets them as `trace`.
    * `true` takes the headers of the request. A function returns the values instead, for example those of the active
    * span. Invalid values are ignored. Default: false.
    */

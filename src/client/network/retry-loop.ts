@@ -1,3 +1,4 @@
+import { detached } from '../../entries/internal.js';
 import { HEARTBEAT_MS } from '../../protocol/sync.js';
 import type { Problem } from '../../protocol/problem.js';
 import { ServerError, URL_INVALID } from './transport.js';
@@ -43,7 +44,7 @@ export class RetryLoop {
   /** Gives up the present attempt or wait, and makes a new attempt. */
   restart(): void {
     this.stop();
-    void this.#run();
+    void detached(() => this.#run());
   }
 
   /** Call when there is new work. */

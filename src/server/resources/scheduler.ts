@@ -7,9 +7,10 @@
 // - Queues take turns, one slice each. A new job waits for one slice of each other queue, however long those are.
 // - No job runs within the call that adds it, or within a commit. Commands are not queued: the event loop gets a turn
 //   after each few milliseconds, in which they run.
+// - Jobs run outside the async context of any request.
 // - A job that has started always runs to its end or gets an exception, so its `finally` blocks run.
 
-import { platform, type Steps } from '../../entries/internal.js';
+import { detached, platform, type Steps } from '../../entries/internal.js';
 import { host } from '../host.js';
 
 /** Length of a time slice, in ms. */
@@ -82,7 +83,7 @@ export class Scheduler {
 
   #wake(queue: Queue): void {
     this.#ready.add(queue);
-    if (!this.#isRunning) void this.#drain();
+    if (!this.#isRunning) void detached(() => this.#drain());
   }
 
   async #drain(): Promise<void> {

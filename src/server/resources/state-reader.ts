@@ -1,5 +1,5 @@
 import { MemoirError, type Position, type Tables, type View } from '../../entries/index.js';
-import { onAbort, settled, type Steps } from '../../entries/internal.js';
+import { detached, onAbort, settled, type Steps } from '../../entries/internal.js';
 import { host } from '../host.js';
 import type { Charge } from './memory-account.js';
 import { StoreStates, type ServedStore } from './store-states.js';
@@ -25,7 +25,7 @@ export class StateReader {
   readonly #store: ServedStore;
   #states: StoreStates | undefined;
   /** Resolves when the last job that has asked for a rebuilt state is done with it. */
-  #lastRebuild = Promise.resolve();
+  #lastRebuild = detached(() => Promise.resolve());
   /** The number of jobs that have asked for one and are not done. */
   #rebuilds = 0;
   /** The offset of the newest erasure that is known to have ended. */
