@@ -1,17 +1,25 @@
 // Internal code shared by memoir's entries and its command line. It can change in any release.
 export { concatBytes } from '../codecs/bytes/byte-arrays.js';
+export { toHex } from '../codecs/bytes/hex.js';
+export type { CurrentSchema } from '../codecs/evolution/current-schema.js';
+export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';
+export type { FieldShape } from '../codecs/shapes/shape.js';
 export { outputCodec } from '../codecs/standard-schema/output-codec.js';
 export { equalPlain } from '../codecs/values/equality.js';
 export { sizeOf } from '../codecs/values/plain-data.js';
+export { plainToJson } from '../codecs/values/plain-json.js';
 export type { Firing, MachineTimers } from '../features/state-machines/machine-timers.js';
 export type { OldEvents } from '../features/events/old-events.js';
 export type { CommandNames, CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { AnyBatch, AnyChange } from '../log/batch.js';
+export { isSameLog } from '../log/lineage.js';
 export { onAbort, unlessAborted } from '../platform/abort.js';
 export { detached } from '../platform/async-context.js';
 export { binarySearch } from '../platform/binary-search.js';
 export { recognizeAcrossCopies } from '../platform/copies.js';
+export { checkOptions, show } from '../platform/errors.js';
 export { platform, startTimer } from '../platform/platform.js';
+export { settlesWithin } from '../platform/settles-within.js';
 export { settled, type Steps } from '../platform/steps.js';
 export { MAINTAINER, type Maintainer, type MaintainerHost } from '../projections/views/live/maintainer.js';
 export { compileQuery, createQuery, selectionOf } from '../query/query.js';

@@ -1,0 +1,93 @@
+import { quote } from '../layout/names.js';
+import { SQLITE_TYPES } from './column-types.js';
+import type { Database, Query, Relation, TypeChange } from './database.js';
+
+/** What a mirror uses of a `Database` of better-sqlite3, or of a `DatabaseSync` of node:sqlite. */
+export interface SqliteDatabase {
+  prepare(sql: string): { run(...values: never[]): unknown; all(...values: never[]): unknown };
+}
+
+/** The newest transaction of each connection, which several mirrors may share. */
+const lastTransactions = new WeakMap<SqliteDatabase, Promise<unknown>>();
+
+const STATEMENTS_MAX = 64;
+
+export class Sqlite implements Database {
+  readonly types = SQLITE_TYPES;
+  readonly same = 'is';
+  readonly temporary = 'temp';
+  readonly #connection: SqliteDatabase;
+  /** The drivers free a statement only when it is collected, and the collector does not see its size. */
+  readonly #statements = new Map<string, ReturnType<SqliteDatabase['prepare']>>();
+
+  constructor(connection: SqliteDatabase) {
+    this.#connection = connection;
+  }
+
+  parameter(): string {
+    return '?';
+  }
+
+  table(name: string): string {
+    return `main.${quote(name)}`;
+  }
+
+  fold(name: string): string {
+    return name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase());
+  }
+
+  transaction<A>(_lock: string, work: (query: Query) => Promise<A>): Promise<A> {
+    const run = (): Promise<A> => this.#transact(work);
+    const result = (lastTransactions.get(this.#connection) ?? Promise.resolve()).then(run, run);
+    lastTransactions.set(this.#connection, result);
+    return result;
+  }
+
+  /** A file has one schema, and one writer at a time. */
+  async prepareSchema(): Promise<void> {}
+
+  async inspect(query: Query, name: string, mark: string): Promise<Relation | undefined> {
+    const definition = "select sql from main.sqlite_master where name = ? collate nocase and type <> 'trigger'";
+    const [found] = await query(definition, [name]);
+    if (found === undefined) return undefined;
+    const columns = await query("select name, lower(type) as type from pragma_table_info(?, 'main')", [name]);
+    return {
+      hasMark: found['sql']!.includes(`constraint ${quote(mark)} check`),
+      columns: new Map(columns.map((column) => [this.fold(column['name']!), column['type']!])),
+    };
+  }
+
+  /** SQLite cannot change a type, but both types of numbers hold any number. */
+  changeType(_query: Query, { from, to }: TypeChange): Promise<boolean> {
+    return Promise.resolve([from, to].every((type) => type === 'integer' || type === 'real'));
+  }
+
+  close(): void {
+    this.#statements.clear();
+  }
+
+  async #transact<A>(work: (query: Query) => Promise<A>): Promise<A> {
+    await this.#query('begin immediate');
+    try {
+      const result = await work(this.#query);
+      await this.#query('commit');
+      return result;
+    } catch (error) {
+      // After some errors, SQLite has rolled back by itself (https://sqlite.org/lang_transaction.html).
+      await this.#query('rollback').catch(() => undefined);
+      throw error;
+    }
+  }
+
+  // oxlint-disable-next-line typescript/require-await -- a failure must be a rejection
+  readonly #query: Query = async (text, values = []) => {
+    if (this.#statements.size === STATEMENTS_MAX) this.#statements.clear();
+    const statement = this.#statements.get(text) ?? this.#connection.prepare(text);
+    // Only these are repeated often.
+    if (values.length > 0) this.#statements.set(text, statement);
+    // better-sqlite3 refuses `all` for a statement without results.
+    if (text.startsWith('select')) return statement.all(...(values as never[])) as Awaited<ReturnType<Query>>;
+    statement.run(...(values as never[]));
+    return [];
+  };
+}

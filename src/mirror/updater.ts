@@ -1,0 +1,134 @@
+// One transaction of a mirror.
+//
+// Invariants:
+// - The transaction takes the mirror's lock, reads the stored state, and writes rows and the new state together. What
+//   it writes follows from the stored state, so a crash, a lost answer or a second process repeats and skips nothing.
+// - After each commit, the tables show one state of the store.
+// - Batches are applied only to the state before them. In any doubt, everything is compared.
+// - A process whose store lags does not take the mirror back.
+
+import { MemoirError } from '../entries/index.js';
+import { isSameLog, platform, show } from '../entries/internal.js';
+import { applyBatches } from './apply-batches.js';
+import { Comparison } from './comparison.js';
+import type { Session } from './databases/database.js';
+import { readBatches } from './read-batches.js';
+import type { MirrorSettings } from './settings.js';
+import { readState, writeState, type State } from './stored-state.js';
+import { TableChanges } from './table-changes.js';
+
+export interface Update {
+  readonly state: State;
+  readonly warnings?: readonly MemoirError[];
+}
+
+export class Updater {
+  readonly #settings: MirrorSettings;
+  /** The newest committed state that had this process's lineage and layout. */
+  #own: State | undefined;
+  /** Since when a process with another layout has left the mirror behind the store, at this offset. */
+  #stalled: { readonly offset: number; readonly since: number } | undefined;
+  /** The generation of the last takeover that was reported. */
+  #reported = 0;
+
+  constructor(settings: MirrorSettings) {
+    this.#settings = settings;
+  }
+
+  /** @param wasReset true if the state of the store was replaced since the last update */
+  async update(session: Session, wasReset: boolean): Promise<Update> {
+    const { store, name } = this.#settings;
+    const state = await readState(session, name);
+    if (state !== undefined) {
+      // Another process may know more of a shared log.
+      if (state.lineage !== store.lineage || state.offset > store.head) await store.sync?.();
+      if (this.#leavesToOther(state)) return { state, warnings: this.#takeoverWarnings(state) };
+    }
+    const update = await this.#write(session, state, wasReset);
+    if (update.state !== state) await writeState(session, name, update.state);
+    return update;
+  }
+
+  onCommitted(state: State): void {
+    const { store, layout } = this.#settings;
+    if (state.lineage === store.lineage && state.digest === layout.digest) this.#own = state;
+  }
+
+  /** Of processes that disagree, the one that began last has the mirror. @throws `Conflict` */
+  #leavesToOther(state: State): boolean {
+    const { store, layout, name, timeoutMs } = this.#settings;
+    const isTakenOver = this.#own?.lineage === store.lineage && state.generation > this.#own.generation;
+    if (state.lineage !== store.lineage) {
+      if (!isTakenOver) return false;
+      const message = `a store with another log has taken over the mirror ${show(name)}: give each a \`name\` of its own`;
+      throw new MemoirError('Conflict', message, { reason: 'MirrorFailed', lineage: state.lineage });
+    }
+    // A replica may lag. A store that writes has its whole log, so that log has gone back.
+    if (state.offset > store.head) return !('transact' in store);
+    if (!isTakenOver || state.digest === layout.digest) return false;
+    if (state.offset === store.head) return true;
+    if (this.#stalled?.offset !== state.offset) this.#stalled = { offset: state.offset, since: platform.elapsed() };
+    return platform.elapsed() - this.#stalled.since < timeoutMs;
+  }
+
+  #takeoverWarnings({ digest, generation }: State): MemoirError[] {
+    const { layout, name } = this.#settings;
+    if (digest === layout.digest || generation === this.#reported) return [];
+    this.#reported = generation;
+    const message =
+      `the mirror ${show(name)} stands by, since one with other definitions or options has taken over. That is normal ` +
+      'during a deployment. If they are different mirrors, give each a `name` of its own';
+    return [new MemoirError('Conflict', message, { reason: 'MirrorFailed' })];
+  }
+
+  async #write(session: Session, state: State | undefined, wasReset: boolean): Promise<Update> {
+    const { store, layout } = this.#settings;
+    const isInHistory = state !== undefined && (await this.#isInHistory(state));
+    const canContinue =
+      isInHistory &&
+      !wasReset &&
+      state.digest === layout.digest &&
+      (await new TableChanges(session, this.#settings).isIntact()) &&
+      state.lineage === store.lineage &&
+      state.lastErasure === store.lastErasure &&
+      state.offset + 1 >= store.retainedFrom;
+    if (!canContinue) return this.#compare(session, state, isInHistory);
+    return { state: state.offset === store.head ? state : await applyBatches(session, this.#settings, state) };
+  }
+
+  /** False if the state is known not to be one of the store's past. */
+  async #isInHistory(state: State): Promise<boolean> {
+    const { store } = this.#settings;
+    // A crash can take only the newest batches of a log.
+    if (state.lineage !== store.lineage) return isSameLog(state.lineage, store.lineage);
+    if (state.offset >= store.head) return state.offset === store.head && state.at === store.lastBatch()?.at;
+    if (state.offset < store.retainedFrom) return true;
+    for await (const { at } of readBatches(store, state.offset, state)) if (at !== state.at) return false;
+    return true;
+  }
+
+  async #compare(session: Session, before: State | undefined, isInHistory: boolean): Promise<Update> {
+    const { layout, name } = this.#settings;
+    const changes = new TableChanges(session, this.#settings);
+    const tables = await changes.apply(before?.tables ?? []);
+    const comparison = new Comparison(session, this.#settings);
+    const staged = await comparison.stageRows();
+    const floor = await comparison.stageEvents(staged);
+    const isSameHistory = before !== undefined && isInHistory && isSameLog(before.lineage, staged.lineage);
+    // Nothing tells which of the events that the log has dropped contain erased values.
+    const keepsOldEvents = isSameHistory && before.lastErasure === staged.lastErasure;
+    await comparison.writeDifferences(keepsOldEvents ? floor : 0);
+
+    const warnings = [...changes.warnings];
+    if (isSameHistory && before.offset + 1 < floor) warnings.push(missedEventsError(name, before.offset + 1, floor));
+    const generation = (before?.generation ?? 0) + 1;
+    return { state: { ...staged, digest: layout.digest, generation, tables }, warnings };
+  }
+}
+
+function missedEventsError(name: string, requested: number, floor: number): MemoirError {
+  const message =
+    `the mirror ${show(name)} lacks the events of batches ${requested} to ${floor - 1}, which the log removed before ` +
+    'they were mirrored: raise `keep` or `retain`';
+  return new MemoirError('OffsetCompacted', message, { requested, floor });
+}
