@@ -177,9 +177,10 @@ describe('a served command on a shared log, whose events are not in memory,', ()
   });
 
   it("counts them as its user's memory until it has run", async () => {
-    const { send, write } = await withOldStreams({}, { memoryPerUser: 100_000 });
+    const { store, send, write } = await withOldStreams({}, { memoryPerUser: 100_000 });
     for (const stream of ['a', 'b']) await write(stream, ['x'.repeat(60_000)]);
-    expect(await send('c', ['both', ''])).toBe(413);
+    const { head } = store;
+    expect([await send('c', ['both', '']), store.head]).toEqual([413, head]);
     for (const stream of ['a', 'b']) expect(await send(stream, ['floor', stream])).toEqual([1]);
   });
 
