@@ -12,6 +12,14 @@ const exported = Object.values(manifest.exports).flatMap(
 );
 // The first finds the second by its own URL, and loads it in a new process.
 const loadedByPath = ['testing/other-process', 'testing/shifted-clock'];
+// Commands that run in clients import the functions for timers from `memoir`. A bundler leaves the full store out only
+// if both are in files of their own, which the entry merely re-exports. Of two inputs with one source, the first gets
+// the code.
+const keptApart = [
+  ['chunks/full-store', 'src/entries/index.ts'],
+  ['chunks/schedule', 'src/features/timers/schedule.ts'],
+  ['chunks/list-timers', 'src/features/timers/list-timers.ts'],
+];
 
 await build({
   configFile: false,
@@ -31,6 +39,7 @@ await build({
     license: { fileName: 'licenses.md' },
     rolldownOptions: {
       input: Object.fromEntries([
+        ...keptApart,
         ...exported.map((name) => [name, `src/entries/${name}.ts`]),
         ...loadedByPath.map((name) => [name, `src/${name}.ts`]),
       ]),

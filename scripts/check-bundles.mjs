@@ -42,6 +42,16 @@ const PROGRAMS = [
   },
   { entry: 'memoir', kBMax: 199, prints: [0, 1], source: storeFrom('memoir') },
   {
+    entry: 'schedule of memoir',
+    above: 'memoir/core',
+    kBMax: 2, // clients run commands that call it, and must not get the full store with it
+    prints: [0, 1, 3],
+    source: `
+      import { getTimer, schedule, unschedule } from 'memoir';
+      ${storeFrom('memoir/core')}
+      print(new Set([getTimer, schedule, unschedule]).size);`,
+  },
+  {
     entry: 'memoir/query',
     above: 'memoir/core',
     kBMax: 20.5,

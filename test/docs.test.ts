@@ -90,6 +90,7 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
       'zod/v3',
       'valibot',
       'arktype',
+      'croner',
     ];
     const problems = live.flatMap((block) =>
       parse({ path: `${block.name}.ts`, text: block.code }).imports.flatMap(({ specifier }) =>

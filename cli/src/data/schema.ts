@@ -36,10 +36,19 @@ export function parseSchema(text: string): StoreSchema {
 export function storedSchema(schemas: readonly StoredSchemaText[]): StoreSchema {
   if (schemas.length === 0) return { tables: [], events: [] };
   try {
-    return parseSchema(describeSchema(storedDefinitions(schemas)));
+    return withTimers(parseSchema(describeSchema(storedDefinitions(schemas))), schemas);
   } catch {
     return parseSchema(schemas.at(-1)!.schema!);
   }
+}
+
+/** Adds the table of timers if the log has it, since no definitions do. */
+function withTimers(defined: StoreSchema, schemas: readonly StoredSchemaText[]): StoreSchema {
+  const isTimers = ({ name }: TableSchema): boolean => name === 'memoir.timers';
+  const timers = schemas.flatMap(({ schema }) => parseSchema(schema!).tables).findLast(isTimers);
+  return timers === undefined || defined.tables.some(isTimers)
+    ? defined
+    : { ...defined, tables: [...defined.tables, timers] };
 }
 
 /** The fields of a row. Those of a union are the optional fields of all its forms, with the shapes of all. */

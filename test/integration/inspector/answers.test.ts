@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
+import { createStore, schedule } from '../../../src/entries/index.js';
+import { inspector } from '../../../src/entries/inspector.js';
 import type { RowsAnswer } from '../../../src/inspector/answers.js';
 import { keyToText } from '../../../src/inspector/shown.js';
-import { HOSTILE, serveStore } from '../../support/stores/inspected-store.js';
+import { HOSTILE, serve, serveStore } from '../../support/stores/inspected-store.js';
+import { reminders } from '../../support/stores/reminders.js';
 
 const ids = ({ rows }: RowsAnswer) => rows.map(({ fields }) => fields[0]![1]);
 
@@ -19,6 +22,16 @@ describe('the rows of a table', () => {
     expect(last.next).toBeUndefined();
     const urgent = await get('rows', { table: 'tasks', index: 'byPriority', reverse: 1, limit: 3 });
     expect(ids(urgent)).toEqual(['t0157', 't0057', 't0214']);
+  });
+
+  it('include timers, by due time, from the first one on', async () => {
+    const store = createStore(reminders().manual);
+    const { get } = await serve(inspector(store));
+    const asked = { table: 'memoir.timers', index: 'waiting' };
+    await expect(get('rows', asked)).rejects.toThrow('404');
+    store.transact((tx) => [10, 9].map((at) => schedule(tx, 'Reminded', { text: '' }, { at, key: `at ${at}` })));
+    expect(ids(await get('rows', asked))).toEqual(['at 9', 'at 10']);
+    expect((await get('moment', { at: 1 })).sizes).toContainEqual(['memoir.timers', 2]);
   });
 
   it('are those of a past moment, with what has changed since another', async () => {
