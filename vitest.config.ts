@@ -36,6 +36,7 @@ const slow = [
   'import',
   'indexed-segments',
   'index-history',
+  'leased-consumers',
   'libraries',
   'log-follower',
   'log-indexes',

@@ -22,6 +22,8 @@ export class OutboxWriter {
     await this.#writer.commit(() =>
       this.#parts.transactions.append(
         (tx) => {
+          // The first batch of a log records the versions of its projections.
+          if (tx.offset === 1) this.#parts.transactions.hooks.derive?.(tx, []);
           change(tx);
           return tx.engine.changes(changeOf);
         },

@@ -9,6 +9,9 @@ import { tables } from './counters.js';
 /** Connects to the log with a name. */
 export type Connect = (name: string) => Promise<BlockStore>;
 
+/** The lease of an owner that a busy machine must not make look silent, in ms. */
+const PATIENT_MS = 1200;
+
 export const MAILER = { name: 'mailer', hold: true, from: 1 } as const;
 
 export async function offsetsOf(items: AsyncIterator<{ readonly offset: number }>, count: number): Promise<number[]> {
@@ -18,9 +21,9 @@ export async function offsetsOf(items: AsyncIterator<{ readonly offset: number }
 }
 
 /** Returns a function that opens one more process on a new log. */
-export function processesOn(connect: Connect, takeoverMs: number) {
+export function processesOn(connect: Connect, usualMs: number) {
   const name = platform.lineage();
-  return async (options: object = {}) => {
+  return async (options: object = {}, takeoverMs = usualMs) => {
     const blocks = await connect(name);
     const log = sharedLog(() => Promise.resolve(blocks), { name, writers: 'many', takeoverMs });
     const store = await openStore({ tables, log, keep: { batches: 2 }, ...options });
@@ -71,7 +74,7 @@ function testHandover(connect: Connect, takeoverMs: number): void {
 
   it('lets a second process wait, and continue where the first has closed', async () => {
     const open = processesOn(connect, takeoverMs);
-    const [a, b] = [await open(), await open()];
+    const [a, b] = [await open({}, 60_000), await open()];
     await a.write(5);
     const first = a.store.follow(MAILER);
     expect(await offsetsOf(first, 1)).toEqual([1]);
@@ -85,7 +88,7 @@ function testHandover(connect: Connect, takeoverMs: number): void {
 
   it('removes a name only if no process runs it', async () => {
     const open = processesOn(connect, takeoverMs);
-    const [a, b] = [await open(), await open()];
+    const [a, b] = [await open({}, PATIENT_MS), await open()];
     await a.write(1);
     const loop = a.store.follow(MAILER);
     await loop.next();
@@ -98,9 +101,9 @@ function testHandover(connect: Connect, takeoverMs: number): void {
 }
 
 function testPauses(connect: Connect, takeoverMs: number): void {
-  async function withPausedOwner() {
+  async function withPausedOwner(successorMs = takeoverMs) {
     const open = processesOn(connect, takeoverMs);
-    const [a, b] = [await open(), await open()];
+    const [a, b] = [await open(), await open({}, successorMs)];
     await a.write(6);
     const loop = a.store.follow(MAILER);
     await offsetsOf(loop, 2);
@@ -119,7 +122,7 @@ function testPauses(connect: Connect, takeoverMs: number): void {
   });
 
   it('does not let a former owner remove the name', async () => {
-    const { a, b, loop, resume } = await withPausedOwner();
+    const { a, b, loop, resume } = await withPausedOwner(PATIENT_MS);
     const ending = loop.return!();
     const removing = a.store.removeConsumer('mailer');
     const second = b.store.follow(MAILER);

@@ -40,7 +40,7 @@ async function restoreDump(database: string): Promise<string> {
   return urlOf(database);
 }
 
-it('pauses effects in a restored dump for all processes, also if a program without effects opens it first', async () => {
+it('pauses effects in a restored dump for all processes, also if one without effects opens it first', async () => {
   const url = await restoreDump('dumped');
   await (await logIn(url).join()).close();
   const both = await Promise.all([open(url), open(url)]);

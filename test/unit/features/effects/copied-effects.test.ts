@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { createStore, openStore, readSnapshot } from '../../../../src/entries/index.js';
+import { createStore, openStore, projection, readSnapshot } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { events, mailsTo, tables } from '../../../support/effects/mail-effects.js';
 
@@ -53,6 +53,21 @@ it('new effects wait in a copy until all others are resumed', async () => {
   for (const name of ['mails', 'calls']) await second.store.effects.resume(name, { from: 'latest' });
   await second.store.close();
   expect((await open(dir, 'mails', 'letters')).states()).toEqual(['running', 'running']);
+});
+
+it('projections are up to date if resuming is the first batch of a log', async () => {
+  const seen = projection({
+    name: 'seen',
+    version: 1,
+    events,
+    tables: { seen: tables.tickets },
+    on: { Opened: (tx, { data }) => void tx.seen.put(data) },
+  });
+  const options = { ...withEffects(['mails']).options, projections: [seen] };
+  const store = createStore(options);
+  await store.restore(await createStore(options).snapshot().toBytes());
+  await store.effects.resume('mails', { from: 'latest' });
+  await expect(store.restore(await store.snapshot().toBytes())).resolves.toBeUndefined();
 });
 
 it('an effect without events waits in a store that has the snapshot of another one', async () => {
