@@ -28,7 +28,16 @@ export function lineageAfterCrash(before: string, random: string): string {
   return rootOf(before) + random.slice(KEPT_DIGITS);
 }
 
-/** True if two lineages differ only because of crashes. */
+/**
+ * True if two lineages differ only because of crashes.
+ *
+ * @example
+ * ```ts
+ * import { isSameLog } from 'memoir/internal';
+ *
+ * console.log(isSameLog('one', 'other')); // false
+ * ```
+ */
 export function isSameLog(one: string, other: string): boolean {
   return one === other || rootOf(one) === rootOf(other);
 }

@@ -45,7 +45,8 @@ export class RowWriter {
   async flush(): Promise<void> {
     if (this.#tuples.length === 0) return;
     this.#bytes = 0;
-    const statement = `insert into ${this.#table} (${columnList(this.#target)}) values ${this.#tuples.splice(0).join()}`;
+    const tuples = this.#tuples.splice(0).join();
+    const statement = `insert into ${this.#table} (${columnList(this.#target)}) values ${tuples}`;
     await this.#session.query(statement, this.#values.splice(0));
   }
 }

@@ -1,7 +1,7 @@
 import type { Subscription } from 'rxjs';
 
 import { MemoirError, messageOf, type Position } from '../entries/index.js';
-import { platform, show, startTimer } from '../entries/internal.js';
+import { detached, platform, show, startTimer } from '../entries/internal.js';
 import type { Query } from './databases/database.js';
 import type { Mirror } from './mirror-types.js';
 import { LABEL } from './read-batches.js';
@@ -81,7 +81,7 @@ export class RunningMirror implements Mirror {
     if (this.#running !== undefined) return;
     this.#cancelTimer?.();
     this.#isIdle = false;
-    this.#running = this.#run();
+    this.#running = detached(() => this.#run());
   }
 
   async #run(): Promise<void> {

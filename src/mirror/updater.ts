@@ -60,7 +60,7 @@ export class Updater {
     const isTakenOver = this.#own?.lineage === store.lineage && state.generation > this.#own.generation;
     if (state.lineage !== store.lineage) {
       if (!isTakenOver) return false;
-      const message = `a store with another log has taken over the mirror ${show(name)}: give each a \`name\` of its own`;
+      const message = `a store with another log has taken over the mirror ${show(name)}: give each its own \`name\``;
       throw new MemoirError('Conflict', message, { reason: 'MirrorFailed', lineage: state.lineage });
     }
     // A replica may lag. A store that writes has its whole log, so that log has gone back.

@@ -140,7 +140,16 @@ export class MemoirError extends ErrorWithFields {
   }
 }
 
-/** Rejects options that are not an object, and unknown names, so that a misspelt option is not ignored. */
+/**
+ * Rejects options that are not an object, and unknown names, so that a misspelt option is not ignored.
+ *
+ * @example
+ * ```ts
+ * import { checkOptions } from 'memoir/internal';
+ *
+ * checkOptions('now', { label: 'report' }, ['label']);
+ * ```
+ */
 export function checkOptions(subject: string, options: unknown, names: readonly string[]): void {
   if (typeof options !== 'object' || options === null)
     throw new MemoirError('OptionInvalid', `the options of ${subject} must be an object, got ${show(options)}`);
@@ -176,7 +185,16 @@ export function refuseUnknownOptions(
   if (unknown !== undefined) throw invalidDefinition(prefix + unknown, message);
 }
 
-/** Formats a value for an error message: strings quoted, long and deep values shortened. Never throws. */
+/**
+ * Formats a value for an error message: strings quoted, long and deep values shortened. Never throws.
+ *
+ * @example
+ * ```ts
+ * import { show } from 'memoir/internal';
+ *
+ * console.log(show(['a', 1n])); // ["a", 1n]
+ * ```
+ */
 export function show(value: unknown): string {
   const text = describe(value, 0);
   return text.length > 80 ? `${text.slice(0, 77).toWellFormed()}...` : text;

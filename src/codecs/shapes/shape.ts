@@ -57,6 +57,7 @@ export type NamedShape = EnumShape | RecordShape | TupleShape;
 /** A literal; a bigint is written as `{ bigint: '12' }`. */
 export type EnumValue = string | number | boolean | { readonly bigint: string };
 
+/** A field of a record. */
 export interface FieldShape {
   readonly name: string;
   readonly shape: Shape;
