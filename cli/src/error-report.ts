@@ -6,6 +6,9 @@ import { EXIT, Failure, isMemoirError } from './failure.js';
 export function failureOf(error: unknown): Failure {
   if (error instanceof Failure) return error;
   if (!isMemoirError(error)) return new Failure(EXIT.failed, messageOf(error));
+  // What `pg` says without a password, in lib/crypto/sasl.js.
+  if (error.message.includes('client password must be'))
+    return new Failure(EXIT.failed, 'PostgreSQL asks for a password: set PGPASSWORD');
   switch (error.code) {
     case 'Damaged': {
       const advice = 'Run "memoir verify" for a report, and "memoir repair" to keep what is intact';

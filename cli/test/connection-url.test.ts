@@ -39,6 +39,7 @@ it.each([
     ['info', address],
     ['info', dir, `--url=${address}`],
     ['rows', dir, address],
+    ['plan', dir, '--definitions', address],
     ['undo', dir, address],
     ['backup', dir, address],
   ]) {

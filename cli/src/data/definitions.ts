@@ -17,6 +17,7 @@ import * as files from 'memoir/log/file';
 import type * as postgres from 'memoir/log/postgres';
 
 import { EXIT, Failure } from '../failure.js';
+import { resemblesAddress } from '../postgres/connection-url.js';
 
 /** The functions of memoir, from the copy that made the definitions: another one does not accept them. */
 export interface Library {
@@ -61,6 +62,7 @@ export interface Program {
 }
 
 export async function loadDefinitions(path: string): Promise<Program> {
+  if (resemblesAddress(path)) throw new Failure(EXIT.usage, '--definitions takes the path of a module, not a URL');
   const file = resolve(path);
   const module = await importFile<Readonly<Record<string, unknown>>>(file).catch((error: unknown) => {
     const message = messageOf(error);

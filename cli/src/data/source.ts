@@ -136,7 +136,9 @@ export class Source {
   }
 
   async #reading<A>(read: (store: FollowingStore<Tables>) => A | Promise<A>): Promise<A> {
-    const store = await this.follow(undefined);
+    const log = await this.#log(true);
+    // On a shared log, a store first loads all batches that it keeps in memory, which one answer does not need.
+    const store = await this.#openStore('join' in log ? { log, keep: { batches: 1 }, retain: 'all' } : { log });
     try {
       return await read(store);
     } finally {
@@ -144,7 +146,9 @@ export class Source {
     }
   }
 
-  async #openStore(options: Pick<FollowingOptions<Tables>, 'log' | 'keep'>): Promise<FollowingStore<Tables>> {
+  async #openStore(
+    options: Pick<FollowingOptions<Tables>, 'log' | 'keep' | 'retain'>,
+  ): Promise<FollowingStore<Tables>> {
     return this.#library.memoir.openStore({
       ...this.#definitions,
       ...options,

@@ -42,9 +42,7 @@ export function withoutPasswords(message: string, args: readonly string[]): stri
     for (const pattern of PASSWORDS) {
       const [, before, password, after = ''] = pattern.exec(arg) ?? [];
       if (password === undefined) continue;
-      const found = `${before}${password}${after}`;
-      // Node's errors for modules have their paths as URLs.
-      for (const form of [found, encodeURI(found.toWellFormed())]) text = text.replaceAll(form, `${before}***${after}`);
+      text = text.replaceAll(`${before}${password}${after}`, `${before}***${after}`);
     }
   }
   return text;

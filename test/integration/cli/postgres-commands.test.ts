@@ -102,6 +102,7 @@ it('lists the logs for a wrong name or schema, and creates nothing', async () =>
 
 it('takes the password from PGPASSWORD, and does not show a wrong one', async () => {
   await start({ name: 'password' });
+  expect((await memoir('info', reader.replace(`:${SECRET}`, ''))).err).toContain('set PGPASSWORD');
   vi.stubEnv('PGPASSWORD', SECRET);
   onTestFinished(() => void vi.unstubAllEnvs());
   expect((await memoir('log', reader.replace(`:${SECRET}`, ''), '--log', 'password')).code).toBe(0);
@@ -125,6 +126,8 @@ it('shows past states in the studio, and follows the program', async () => {
   const headers = { cookie: (await fetch(url)).headers.get('set-cookie')!.split(';')[0]! };
   const get = async (path: string) => (await fetch(new URL(path, url), { headers })).text();
   expect(JSON.parse(await get('/rows?table=stock&at=1'))).toMatchObject({ offset: 1 });
+  const { rows } = JSON.parse(await get('/rows?table=stock')) as { rows: { key: string }[] };
+  expect(await get(`/row?table=stock&key=${rows[0]!.key}`)).toMatch(/update.*insert/);
   const { offset } = await put(3);
   expect(JSON.parse(await get(`/news?head=${offset - 1}`))).toMatchObject({ head: offset });
   interrupted.abort();
