@@ -1,3 +1,8 @@
+import { TIMERS_TABLE } from '../codecs/schema/timers-schema.js';
+
+/** The member of a view or a `tx` that `listTimers` and `getTimer` read. */
+export const TIMER_ROWS = TIMERS_TABLE;
+
 /** The key under which a `tx` has its `TimerStatements`. It is a symbol, since any name could be that of a table. */
 export const TIMER_STATEMENTS = Symbol.for('memoir.timerStatements');
 

@@ -2,8 +2,7 @@ import { isThenable, ignoreRejection } from '../../platform/promises.js';
 import type { MirrorTable, Row } from '../../protocol/mirror-table.js';
 import { compileOrder } from '../../query/engine/values.js';
 import type { Coverage, Range } from './coverage.js';
-import { TIMER_STATEMENTS, type TimerStatements } from '../../protocol/timer-statements.js';
-import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { TIMER_ROWS, TIMER_STATEMENTS, type TimerStatements } from '../../protocol/timer-statements.js';
 
 type Method = (...args: readonly unknown[]) => unknown;
 type GiveUp = (reason: string) => never;
@@ -32,7 +31,7 @@ export function runLocally(
     throw (needsServer ??= new NeedsServer(reason));
   };
   const local: Record<string, unknown> = { at, emit: ignoreEvent, [TIMER_STATEMENTS]: IGNORED_TIMERS };
-  if (!tables.has(TIMERS_TABLE)) Object.defineProperty(local, TIMERS_TABLE, { get: () => giveUp('it reads timers') });
+  if (!tables.has(TIMER_ROWS)) Object.defineProperty(local, TIMER_ROWS, { get: () => giveUp('it reads timers') });
   for (const name of ['nextId', 'random', 'stream']) local[name] = () => giveUp(`it calls tx.${name}`);
   for (const [name, table] of tables) {
     const get = (): object => new GuardedTable(tx, table, coverage, giveUp).proxy();

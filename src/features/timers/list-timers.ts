@@ -1,4 +1,4 @@
-import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { TIMER_ROWS } from '../../protocol/timer-statements.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { UntypedTableReader } from '../../projections/views/table-reader.js';
 import { checkTimerKey } from './check-schedule.js';
@@ -63,7 +63,7 @@ export function getTimer(db: State, key: string): Timer | undefined {
 }
 
 function tableOf(db: unknown, caller: string): UntypedTableReader {
-  const table = (db as { readonly [TIMERS_TABLE]?: UntypedTableReader } | undefined)?.[TIMERS_TABLE];
+  const table = (db as { readonly [TIMER_ROWS]?: UntypedTableReader } | undefined)?.[TIMER_ROWS];
   if (table !== undefined) return table;
   const expected = 'a view, such as store.now(), or a transaction, of a store with `events`';
   throw new MemoirError('OptionInvalid', `the first argument of ${caller} must be ${expected}`);

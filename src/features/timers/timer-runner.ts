@@ -59,8 +59,7 @@ export class TimerRunner implements DueWork {
   }
 
   runDue(time: number): unknown {
-    const outcomes = this.#fireGroup(time);
-    return outcomes.some(isThenable) ? Promise.all(outcomes) : undefined;
+    return this.#fireGroup(time);
   }
 
   /** Lets timers fire by the present time, after the clock has jumped to it. */
@@ -81,21 +80,23 @@ export class TimerRunner implements DueWork {
     if (committer.pending.length > 0) await this.#writer.commit(() => undefined);
     while (timerQueue.next() <= time) {
       this.#writer.checkWritable();
-      for (const { kind } of await Promise.all(this.#fireGroup(time))) counts[kind]++;
+      for (const { kind } of await this.#fireGroup(time)) counts[kind]++;
       if (timerQueue.next() <= time) await platform.pause();
     }
     return { fired: counts.fired, parked: counts.parked };
   }
 
-  #fireGroup(time: number): readonly (Outcome | Promise<Outcome>)[] {
+  /** Returns a promise if the log is outside the process. */
+  #fireGroup(time: number): Outcome[] | Promise<Outcome[]> {
     const report = (outcome: Outcome): Outcome => {
       if (outcome.kind === 'parked') this.#parts.settings.onError(outcome.error);
       return outcome;
     };
-    return this.#parts.timerQueue.due(time, GROUP_MAX).map(() => {
+    const outcomes = this.#parts.timerQueue.due(time, GROUP_MAX).map(() => {
       const outcome = this.#writer.commit(() => this.#fireFirst(time));
       return outcome instanceof Promise ? outcome.then(report) : report(outcome);
     });
+    return outcomes.some(isThenable) ? Promise.all(outcomes as Promise<Outcome>[]) : (outcomes as Outcome[]);
   }
 
   #fireFirst(time: number): Outcome {

@@ -115,8 +115,8 @@ export const timers = feature({
         const found = world.share(listTimers(db as never), 'copy');
         expectMatch(
           'the timers',
-          found.map(({ parked, type: _, ...timer }) => ({ ...timer, isParked: parked !== undefined })),
-          inOrder((model.entries[offset] ?? model.last).timers).map(({ order: _, ...timer }) => timer),
+          found.map(({ parked, type: _type, ...timer }) => ({ ...timer, isParked: parked !== undefined })),
+          inOrder((model.entries[offset] ?? model.last).timers).map(({ order: _order, ...timer }) => timer),
         );
       },
       expectsError: (error) =>
