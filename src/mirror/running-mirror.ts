@@ -116,8 +116,9 @@ export class RunningMirror implements Mirror {
   async #update(waiters: ReadonlySet<Waiter>): Promise<void> {
     const resets = this.#resets;
     try {
-      const { state, warnings = [] } = await this.#transact(resets > 0);
-      this.#updater.onCommitted(state);
+      const update = await this.#transact(resets > 0);
+      const { state, warnings = [] } = update;
+      this.#updater.onCommitted(update);
       this.#resets -= resets;
       this.position = { lineage: state.lineage, offset: state.offset };
       this.failure = undefined;

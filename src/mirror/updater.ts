@@ -20,11 +20,13 @@ import { TableChanges } from './table-changes.js';
 export interface Update {
   readonly state: State;
   readonly warnings?: readonly MemoirError[];
+  /** True if this process has left the work to another. */
+  readonly standsBy?: boolean;
 }
 
 export class Updater {
   readonly #settings: MirrorSettings;
-  /** The newest committed state that had this process's lineage and layout. */
+  /** The newest committed state that this process has written or confirmed. */
   #own: State | undefined;
   /** Since when a process with another layout has left the mirror behind the store, at this offset. */
   #stalled: { readonly offset: number; readonly since: number } | undefined;
@@ -42,16 +44,15 @@ export class Updater {
     if (state !== undefined) {
       // Another process may know more of a shared log.
       if (state.lineage !== store.lineage || state.offset > store.head) await store.sync?.();
-      if (this.#leavesToOther(state)) return { state, warnings: this.#takeoverWarnings(state) };
+      if (this.#leavesToOther(state)) return { state, warnings: this.#takeoverWarnings(state), standsBy: true };
     }
     const update = await this.#write(session, state, wasReset);
     if (update.state !== state) await writeState(session, name, update.state);
     return update;
   }
 
-  onCommitted(state: State): void {
-    const { store, layout } = this.#settings;
-    if (state.lineage === store.lineage && state.digest === layout.digest) this.#own = state;
+  onCommitted({ state, standsBy = false }: Update): void {
+    if (!standsBy) this.#own = state;
   }
 
   /** Of processes that disagree, the one that began last has the mirror. @throws `Conflict` */
@@ -63,8 +64,11 @@ export class Updater {
       const message = `a store with another log has taken over the mirror ${show(name)}: give each its own \`name\``;
       throw new MemoirError('Conflict', message, { reason: 'MirrorFailed', lineage: state.lineage });
     }
-    // A replica may lag. A store that writes has its whole log, so that log has gone back.
-    if (state.offset > store.head) return !('transact' in store);
+    if (state.offset > store.head) {
+      // Either this store lags, or its log has gone back. A store that writes does not lag.
+      const wasFurther = this.#own?.lineage === store.lineage && this.#own.offset > store.head;
+      return !wasFurther && !('transact' in store);
+    }
     if (!isTakenOver || state.digest === layout.digest) return false;
     if (state.offset === store.head) return true;
     if (this.#stalled?.offset !== state.offset) this.#stalled = { offset: state.offset, since: platform.elapsed() };
@@ -76,7 +80,7 @@ export class Updater {
     if (digest === layout.digest || generation === this.#reported) return [];
     this.#reported = generation;
     const message =
-      `the mirror ${show(name)} stands by, since one with other definitions or options has taken over. That is normal ` +
+      `the mirror ${show(name)} stands by, as one with other definitions or options has taken over. That is normal ` +
       'during a deployment. If they are different mirrors, give each a `name` of its own';
     return [new MemoirError('Conflict', message, { reason: 'MirrorFailed' })];
   }

@@ -89,7 +89,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     expect(site.errors).toEqual([]);
   });
 
-  it('writes only the differences after an erasure that it has missed, and deletes events that it cannot check', async () => {
+  it('writes only the differences after a missed erasure, and deletes events that it cannot check', async () => {
     const site = newSite();
     const store = storeWith('ada', 'bob', 'ada');
     await site.once(store, ALL);
@@ -137,6 +137,21 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
       await site.once(store, ALL);
       await site.once(openReplica({ ...bank, lineage: 'same' }).store, ALL);
       await expectEqual(site, store);
+    }
+  });
+
+  it('goes back with a replica that is restored under the same lineage', async () => {
+    const site = newSite();
+    using replica = openReplica(bank);
+    const copy = site.start(replica.store, ALL);
+    const source = storeWith('ada');
+    const older = source.snapshot();
+    source.transact(pay('bob'));
+    for (const snapshot of [source.snapshot(), older]) {
+      await replica.restore(await snapshot.toBytes());
+      expect(replica.store.lineage).toBe(source.lineage);
+      await copy.sync();
+      await expectEqual(site, replica.store);
     }
   });
 
