@@ -17,6 +17,7 @@ import { limits } from './features/limits.js';
 import { liveDeltas } from './features/live-deltas.js';
 import { liveQueries } from './features/live-queries.js';
 import { migrations } from './features/migrations.js';
+import { mirrors } from './features/mirrors.js';
 import { modifyingCaller } from './features/modifying-caller.js';
 import { pending } from './features/pending.js';
 import { personalFields } from './features/personal-fields.js';
@@ -73,5 +74,6 @@ export const features = [
   history,
   dryRuns,
   personalFields,
+  mirrors,
   modifyingCaller,
 ];
