@@ -5,6 +5,7 @@ import { createFsm } from '../../../src/entries/fsm.js';
 import { commandOn } from '../../../src/entries/commands.js';
 import { openStore } from '../../../src/entries/index.js';
 import { serve } from '../../../src/entries/server.js';
+import { Scheduler } from '../../../src/server/resources/scheduler.js';
 import { watchContexts, withoutContext } from '../../support/async/contexts.js';
 import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
 import { useSteppingClock } from '../../support/servers/scheduling.js';
@@ -46,6 +47,13 @@ describe('the async context', () => {
     for (const stream of streams)
       await expect.poll(async () => JSON.stringify(await stream.next())).toContain('everybody');
     for (const user of users) expect([user, 'none']).toEqual(expect.arrayContaining(seen[user]!));
+  });
+
+  it('of the request that wakes the scheduler does not reach the jobs of readers', async () => {
+    const { request, seen, note } = watchContexts();
+    const scheduler = new Scheduler();
+    await Promise.all(['A', 'B'].map((id) => request.run(id, () => scheduler.defer(() => note(id)))));
+    expect(seen).toEqual(withoutContext('A', 'B'));
   });
 
   it('of the host does not reach the commands of a state machine', () => {
