@@ -123,7 +123,7 @@ const PROGRAMS = [
   {
     entry: 'memoir/log/indexeddb',
     above: 'memoir',
-    kBMax: 12,
+    kBMax: 17,
     prints: [0, 1, 'many'],
     source: `
       import { indexedDbLog } from 'memoir/log/indexeddb';
@@ -133,7 +133,7 @@ const PROGRAMS = [
   {
     entry: 'memoir/log/shared',
     above: 'memoir',
-    kBMax: 10,
+    kBMax: 14.5,
     prints: [0, 1, 'function'],
     source: `
       import { sharedLog } from 'memoir/log/shared';

@@ -14,7 +14,7 @@ import type { PostgresOptions } from './postgres-options.js';
 import { beginExclusive, digestOf, openTables, readDurability } from './postgres-tables.js';
 
 /** PostgreSQL takes 1 GB, but a block must also cross a slow link within the time limit. */
-const BYTES_MAX = 2 ** 23;
+export const BYTES_MAX = 2 ** 23;
 
 /** Stores the blocks and values of a log as rows of two tables. */
 export class PostgresBlockStore implements BlockStore {

@@ -36,7 +36,7 @@ const WAIT_MS_MAX = 500;
 const CLOSING_MS = 1000;
 
 /** A program may have set parsers of its own for all queries. */
-const AS_TEXT = { getTypeParser: () => (text: string) => text } as pg.CustomTypesConfig;
+export const AS_TEXT = { getTypeParser: () => (text: string) => text } as pg.CustomTypesConfig;
 
 /** With `binary: true`, `Client.query` of pg overrides the format of each statement before it returns. */
 function queryAsText(client: pg.PoolClient & { binary?: unknown }, text: string, values: readonly unknown[]) {

@@ -35,7 +35,7 @@ export const UNMETERED: RunMeter = {
  * ```ts
  * import { Suspended } from 'memoir/internal';
  *
- * console.log(new Suspended(Promise.resolve()).until); // Promise { undefined }
+ * console.log(new Suspended(Promise.resolve()).until instanceof Promise); // true
  * ```
  */
 export class Suspended {

@@ -59,7 +59,7 @@ export class BlockIndex {
     return [...this.#runs.values()].some(({ pages }) => pages instanceof Uint8Array);
   }
 
-  /** Raises `head` by the runs that others have stored, or by the blocks of one run. Concurrent calls share the work. */
+  /** Raises `head` by the runs of other processes, or by the blocks of one run. Concurrent calls share the work. */
   extend(): Promise<void> {
     this.#extending ??= this.#extend().finally(() => (this.#extending = undefined));
     return this.#extending;

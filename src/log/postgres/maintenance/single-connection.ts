@@ -1,7 +1,7 @@
 import pg from 'pg';
 
 import { SerialQueue } from '../../../platform/serial-queue.js';
-import type { Query } from '../postgres-client.js';
+import { AS_TEXT, type Query } from '../postgres-client.js';
 import { postgresError } from '../postgres-errors.js';
 
 /** The time limits of connecting and of a statement, in ms. */
@@ -10,8 +10,6 @@ const STATEMENT_MS = 120_000;
 
 /** Verifying a large snapshot takes time between two statements. After this long, the client is taken to be gone. */
 export const ALLOW_PAUSES = `set local idle_in_transaction_session_timeout = '10min'`;
-
-const AS_TEXT = { getTypeParser: () => (text: string) => text } as pg.CustomTypesConfig;
 
 /**
  * Runs work on a connection of its own. Nothing is retried, and a transaction that it leaves open is rolled back.

@@ -65,8 +65,9 @@ async function schemaChanges(store: TransactionStore, low: Block, high: Block): 
 async function schemaOfSnapshot(store: TransactionStore, { values, shelf }: BlockReader): Promise<FoundSchema[]> {
   for (const name of (await values.list(shelf.folder)).toReversed()) {
     const [part = ''] = partNames((await values.describe(name))!);
+    const [start = new Uint8Array()] = await store.slices('values', [{ key: part, at: 0, length: HEADER_BYTES }]);
     try {
-      const { notes, isChanged } = readHead(new ByteReader(await store.startOf(part, HEADER_BYTES)));
+      const { notes, isChanged } = readHead(new ByteReader(start));
       if (!isChanged) return [{ offset: Number(notes.get('memoir.offset')), notes: Object.fromEntries(notes) }];
     } catch (error) {
       if (!(error instanceof ValueError)) throw error;

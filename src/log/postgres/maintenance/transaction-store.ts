@@ -4,6 +4,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import { isCompacted } from '../../position.js';
 import type { BlockStore } from '../../blocks/block-store.js';
 import { LogStatements, type LogPlace } from '../log-statements.js';
+import { BYTES_MAX } from '../postgres-block-store.js';
 import type { Query } from '../postgres-client.js';
 import { digestOf } from '../postgres-tables.js';
 
@@ -21,7 +22,7 @@ export function placeOf({ schema, name }: LogName): LogPlace {
 
 /** A log within one transaction of PostgreSQL, in which no other process changes it. */
 export class TransactionStore extends LogStatements implements BlockStore {
-  readonly bytesMax = 2 ** 23;
+  readonly bytesMax = BYTES_MAX;
   readonly durability = 'memory';
   readonly isLinearizable = true;
   readonly #query: Query;
@@ -58,15 +59,6 @@ export class TransactionStore extends LogStatements implements BlockStore {
       [name],
     );
     return Number(row![0]) + Number(row![1]);
-  }
-
-  /** The first bytes of a value; none if it does not exist. */
-  async startOf(name: string, bytes: number): Promise<Uint8Array> {
-    const [row] = await this.#query(
-      `select encode(substring(value for $3::int), 'base64') from ${this.#place.values} where log = $1 and name = $2`,
-      [this.#place.name, name, bytes],
-    );
-    return new Uint8Array(Buffer.from(row?.[0] ?? '', 'base64'));
   }
 
   close(): Promise<void> {
