@@ -3,6 +3,7 @@ import type { either as E, taskEither as TE } from 'fp-ts';
 import {
   MemoirError,
   type AnyStore,
+  type Appended,
   type AsyncTransaction,
   type AsyncTransactOptions,
   type DurableStore,
@@ -12,6 +13,7 @@ import {
   type Tables,
   type TransactOptions,
   type Transaction,
+  type Unchanged,
 } from '../entries/index.js';
 import { rightOrThrow, taskOf } from './outcomes.js';
 import type { Transacted } from './try-transact.js';
@@ -37,6 +39,16 @@ import type { Transacted } from './try-transact.js';
  * console.log(E.isRight(await add()), E.isRight(await add())); // true false
  * ```
  */
+export function transactTask<S extends Tables, L, A, V extends EventSchemas = NoEvents>(
+  store: Store<S, V> | DurableStore<S, V>,
+  body: (tx: Transaction<S, V>) => E.Either<L, A>,
+  options?: TransactOptions<S> & { readonly id?: undefined },
+): TE.TaskEither<L | MemoirError, Appended<S, A, V> | Unchanged<A>>;
+export function transactTask<S extends Tables, L, A, V extends EventSchemas = NoEvents>(
+  store: Store<S, V> | DurableStore<S, V>,
+  body: (tx: Transaction<S, V>) => E.Either<L, A>,
+  options?: TransactOptions<S>,
+): TE.TaskEither<L | MemoirError, Transacted<S, A, V>>;
 export function transactTask<S extends Tables, L, A, V extends EventSchemas = NoEvents>(
   store: Store<S, V> | DurableStore<S, V>,
   body: (tx: Transaction<S, V>) => E.Either<L, A>,
@@ -68,6 +80,16 @@ export function transactTask<S extends Tables, L, A, V extends EventSchemas = No
  * console.log(E.isRight(await add()), store.now().tasks.size); // true 1
  * ```
  */
+export function transactAsyncTask<S extends Tables, L, A, V extends EventSchemas = NoEvents>(
+  store: AnyStore<S, V>,
+  body: (tx: AsyncTransaction<S, V>) => TE.TaskEither<L, A>,
+  options?: AsyncTransactOptions<S> & { readonly id?: undefined },
+): TE.TaskEither<L | MemoirError, Appended<S, A, V> | Unchanged<A>>;
+export function transactAsyncTask<S extends Tables, L, A, V extends EventSchemas = NoEvents>(
+  store: AnyStore<S, V>,
+  body: (tx: AsyncTransaction<S, V>) => TE.TaskEither<L, A>,
+  options?: AsyncTransactOptions<S>,
+): TE.TaskEither<L | MemoirError, Transacted<S, A, V>>;
 export function transactAsyncTask<S extends Tables, L, A, V extends EventSchemas = NoEvents>(
   store: AnyStore<S, V>,
   body: (tx: AsyncTransaction<S, V>) => TE.TaskEither<L, A>,

@@ -26,6 +26,9 @@ import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
 import { bankCommands, bankTables, servedBank } from '../../support/servers/served-bank.js';
 import { tables } from '../../support/stores/durable-items.js';
 
+type TaskWithResult = TE.TaskEither<MemoirError, { readonly result: number }>;
+type RepeatableTask = TE.TaskEither<MemoirError, Transacted<typeof tables, number>>;
+
 const shared = () => sharedLog(() => Promise.resolve(new BlockMedium().open()), { name: 'items', writers: 'many' });
 const kinds = {
   memory: () => createStore({ tables }),
@@ -44,7 +47,10 @@ describe.each(['memory', 'durable', 'shared'] as const)('a task on a %s store', 
   it('commits each time it runs, and returns a MemoirError as left', async () => {
     const store = await open(kind);
     const task = transactTask(store, (tx) => E.right(tx.items.insert(row).n), { meta: { actor: 'ada' } });
-    expectTypeOf(task).toEqualTypeOf<TE.TaskEither<MemoirError, Transacted<typeof tables, number>>>();
+    expectTypeOf(task).toExtend<TaskWithResult>();
+    expectTypeOf(transactAsyncTask(store, () => TE.right(1))).toExtend<TaskWithResult>();
+    expectTypeOf(transactTask(store, () => E.right(1), { id: 'a' })).toEqualTypeOf<RepeatableTask>();
+    expectTypeOf(transactAsyncTask(store, () => TE.right(1), { id: 'a' })).toEqualTypeOf<RepeatableTask>();
     expect(store.with((tx) => tx.items.size).result).toBe(0);
     expect(await task()).toMatchObject(E.right({ result: 1, meta: { actor: 'ada' } }));
     expect(await task()).toMatchObject(E.left({ code: 'UniqueViolation' }));
