@@ -130,8 +130,10 @@ export class LoggedCommandStacks implements CommandStacks {
     const undo = (tx: PublicTransaction, { check, compensate }: StepHooks): void => {
       const { development } = PublicTransaction.openOf(tx);
       const batch = parts.erasures.scrubbed(read.batch);
+      const { unlistedTables } = parts.settings;
+      const changes = changesToRevert(parts, batch, batch.at).filter(({ table }) => !unlistedTables.includes(table));
       const undone = {
-        changes: handOutChanges(changesToRevert(parts, batch, batch.at), development),
+        changes: handOutChanges(changes, development),
         events: batch.events.map((event) => handOutEvent(event, development)),
       };
       check(undone);

@@ -4,6 +4,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { isThenable } from '../../platform/promises.js';
 import { SESSION_TABLES } from '../../protocol/session-table-names.js';
+import { isFiring } from '../timers/fire-timer.js';
 import { ChosenBatch } from './undo-transaction.js';
 import type { UndoMethod, Undone, UndoOptions } from './undo-types.js';
 import { ActorStacks, WRITTEN_BATCHES, type Move, type Stacks, type WrittenBatches } from './actor-stacks.js';
@@ -73,8 +74,11 @@ interface UndoableStore {
   undo(batch: ChosenBatch, options: object): unknown;
 }
 
-/** Every batch that has an actor and an effect goes on a stack. */
-function moveOf({ meta: { actor, undoes }, changes, events }: AnyBatch): Move {
+/** Every batch that has an actor and an effect goes on a stack, unless it fires a timer: no user has done that. */
+function moveOf(batch: AnyBatch): Move {
+  const { meta, changes, events } = batch;
+  if (changes.some((change) => isFiring(batch, change))) return { removes: undefined };
+  const { actor, undoes } = meta;
   const hasEffect =
     typeof actor === 'string' && (events.length > 0 || changes.some(({ table }) => !SESSION_TABLES.has(table)));
   return { removes: undoes, actor: hasEffect ? actor : undefined };

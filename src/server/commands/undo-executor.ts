@@ -30,6 +30,10 @@ interface UndoableStore {
   [COMMAND_STACKS](names: CommandNames): CommandStacks;
 }
 
+interface Started {
+  readonly executed: Promise<Executed>;
+}
+
 /** After this many transactions that found the stack changed, the answer is 503, and the client sends it again. */
 const ATTEMPTS_MAX = 8;
 
@@ -58,9 +62,8 @@ export class UndoExecutor {
     if (job.call.refusal !== undefined) return this.#executor.execute(job);
     for (let attempt = 1; ; attempt++) {
       try {
-        return await (
-          await job.request.context.run(this.#start(job))
-        ).executed;
+        const { executed } = await this.#start(job);
+        return await executed;
       } catch (error) {
         if (attempt === ATTEMPTS_MAX || !(error instanceof MemoirError && error.code === 'Aborted')) throw error;
       }
@@ -68,15 +71,24 @@ export class UndoExecutor {
   }
 
   /** Starts the transaction before the user's next undo reads the stack, but does not wait for its commit. */
-  *#start(job: Job): Steps<{ readonly executed: Promise<Executed> }> {
-    const { request } = job;
-    const read = this.#stacks.top(request.context.userId, job.command.stack!);
-    const work = yield* settled(read.then((top) => this.#workOf(job, top), failingWork));
-    request.context.check();
-    const executed = this.#executor.execute(job, work);
-    // If the request is aborted from here on, nothing awaits it.
-    executed.catch(() => undefined);
-    return { executed };
+  #start(job: Job): Promise<Started> {
+    const { context } = job.request;
+    let begin!: (work: Work) => void;
+    // A callback that is added here runs in the async context of the request, which the scheduler does not have.
+    const started = new Promise<Work>((resolve) => (begin = resolve)).then((work) => {
+      context.check();
+      const executed = this.#executor.execute(job, work);
+      // If the request is aborted from here on, nothing awaits it.
+      executed.catch(() => undefined);
+      return { executed };
+    });
+    return context.run(this.#takeTurn(job, begin, started));
+  }
+
+  *#takeTurn(job: Job, begin: (work: Work) => void, started: Promise<Started>): Steps<Started> {
+    const read = this.#stacks.top(job.request.context.userId, job.command.stack!);
+    begin(yield* settled(read.then((top) => this.#workOf(job, top), failingWork)));
+    return yield* settled(started);
   }
 
   #workOf(job: Job, top: StackTop): Work {

@@ -61,7 +61,7 @@ function stacksOf({ entries }: Model, actor: string): Record<'undo' | 'redo', nu
   for (const [offset, { meta, isEmpty }] of entries.entries()) {
     const from = (['undo', 'redo'] as const).find((name) => stacks[name].includes(meta?.['undoes'] as number));
     if (from !== undefined) stacks[from] = stacks[from].filter((one) => one !== meta!['undoes']);
-    if (meta?.['actor'] !== actor || isEmpty === true) continue;
+    if (meta?.['actor'] !== actor || isEmpty === true || meta['timer'] !== undefined) continue;
     if (from !== undefined) stacks[from === 'undo' ? 'redo' : 'undo'].push(offset);
     else Object.assign(stacks, { undo: [...stacks.undo, offset], redo: [] });
   }
