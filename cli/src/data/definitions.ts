@@ -50,8 +50,8 @@ export const OWN_LIBRARY: Library = { memoir, files, avro, loadPostgres: () => i
 
 const NAMES = ['tables', 'events', 'projections', 'migrate'] as const;
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
-/** What else decides how a release opens a log. */
-const NAMES_TO_PLAN = ['drop', 'effects', 'streamsAsState'] as const;
+/** What else decides how a release opens a log, and whether it can fire its timers. */
+const NAMES_TO_PLAN = ['drop', 'effects', 'streamsAsState', 'repeats'] as const;
 
 /** The definitions that a module of the program exports, with its copy of memoir. */
 export interface Program {

@@ -23,11 +23,12 @@ import { checkPlan, settingsWith } from '../open-log.js';
 import { prepareStore } from '../prepare-store.js';
 import type { OpenOptions } from '../types/options.js';
 import { RehearsalLog } from './rehearsal-log.js';
+import { timerProblems } from './timer-problems.js';
 import { isExpired } from '../../features/undo/expired-changes.js';
 
 /** The result of `planRelease`: what would happen if a new release of your application opened the log. */
 export interface ReleasePlan {
-  /** The reasons why the release cannot open the log or read part of its history; empty if there are none. */
+  /** Why the release cannot open the log, read part of its history, or fire a waiting timer; empty if it can. */
   readonly problems: readonly string[];
   /** Names that look like mistakes, and rows that have expired. They do not affect `goingBack` or `overlapping`. */
   readonly warnings: readonly string[];
@@ -149,6 +150,7 @@ class Rehearsal {
       if (due > 0)
         this.#warnings.push(`${due} rows of ${name} have expired, and are deleted when the release opens the log`);
     }
+    for (const problem of await timerProblems(parts, PROBLEMS_MAX)) this.#problems.add(problem);
     await writer.close();
   }
 

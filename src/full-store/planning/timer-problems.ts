@@ -1,0 +1,30 @@
+import { forEachInSlices } from '../../features/erasure/storage/history.js';
+import { storedEvent } from '../../features/events/stored-event.js';
+import { nextTimeOf } from '../../features/timers/next-time.js';
+import type { TimerParts } from '../../features/timers/timers-feature.js';
+import { messageOf } from '../../platform/error-message.js';
+import { show } from '../../platform/errors.js';
+import { getOrInsert } from '../../platform/maps.js';
+
+/**
+ * Describes the waiting timers that a release would park, with one problem for each cause. Projections and limits are
+ * not tried, because they depend on the state at the due time.
+ */
+export async function timerProblems({ timerQueue, settings }: TimerParts, problemsMax: number): Promise<string[]> {
+  const now = settings.clock();
+  const byCause = new Map<string, { readonly firstKey: string; count: number }>();
+  await forEachInSlices(timerQueue.due(Infinity, Infinity), (row) => {
+    try {
+      storedEvent(settings.events, { ...row, stream: row.stream, position: undefined });
+      nextTimeOf(row, Math.max(now, row.at), settings.repeats);
+    } catch (error) {
+      const cause = messageOf(error);
+      if (byCause.size >= problemsMax && !byCause.has(cause)) return;
+      getOrInsert(byCause, cause, () => ({ firstKey: row.timerKey, count: 0 })).count++;
+    }
+  });
+  return [...byCause].map(([cause, { firstKey, count }]) => {
+    const others = count > 1 ? ` and ${count - 1} more` : '';
+    return `the timer ${show(firstKey)}${others} would be parked: ${cause}`;
+  });
+}
