@@ -88,14 +88,22 @@ describe('SQL refuses', () => {
     ["select 'ab' ^== 'a' || 'b'", 'databases disagree on whether == or || comes first'],
     ["select case when ^'a' then 1 end", 'expected a condition, got text'],
     ["select nullif(1, ^'1')", 'cannot compare a number with text'],
+    ["select nullif(id, ^'7') from orders", 'nullif() does not convert a literal'],
     ["select ^substr('a')", 'substr() takes 2 or 3 values'],
     ["select round(^'1')", 'round() needs a number, got text'],
     ['select length(^tags) from orders', 'expected text, a number or a time, but a row has a list'],
     ['select cast(^placed as integer) from orders', 'expected a number or text, got a time'],
     ['select cast(^1e30 as integer)', 'a value is too large for CAST to an integer'],
     ['select date(^id) from orders', "date() needs a time, or seconds and 'unixepoch', got a number"],
-    ["select ^date('now')", 'date() needs a time, or text such as'],
-    ["select ^date(1772361000000, 'unixepoch')", 'date() needs a time in the years 0 to 9999'],
+    ["select ^date('now')", "date() cannot read 'now': it needs a time, or text such as"],
+    ["select ^date('10:30')", "date() cannot read '10:30'"],
+    ["select ^date('2026-03-01 24:00')", "date() cannot read '2026-03-01 24:00'"],
+    ["select ^date('-2026-03-01')", "date() cannot read '-2026-03-01'"],
+    ["select ^date('2461100.5')", "date() cannot read '2461100.5'"],
+    [
+      "select ^date(1772361000000, 'unixepoch')",
+      'date() cannot read 1772361000000: it needs a time in the years 0 to 9999',
+    ],
   ])('%s with the cause', expectRefusal);
 
   it('a statement of several lines with the line, and with control characters as text', async () => {

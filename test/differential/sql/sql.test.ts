@@ -62,6 +62,13 @@ it.each<[string, ...string[][]]>([
   ['?(?)', ['lower', 'upper', 'length'], [...TEXTS, ...REALS, '1e999']],
   ["case when ? then 1 else ? end || ''", ['true', 'false', 'null'], ['2.0', "'a'", 'false']],
   ['date(?)', TIMES],
+  [
+    'date(? || ? || ? || ?)',
+    quoted('2026-03-01|2026-02-31|0000-00-00| 2026-03-01'),
+    quoted('| |T|t| T\t|\u00a0'),
+    quoted('|00:10|23:59:59.5|10:10.5|10:10:60|25:00|10'),
+    quoted('| \n|z |  +01:00 |-14:59|+15:00|+01:60|+0100| UTC| or later'),
+  ],
   ["date(?, 'unixepoch')", ['0', '-1', '86399.9', '86399.9999', '1772361000', 'null']],
 ])('gives the answers of SQLite to %s with unusual values', async (template, ...choices) => {
   const sqlite = openSqlite();

@@ -1,5 +1,5 @@
 // `case`, `coalesce` and `nullif`. Each function checks the types of its operands, and may throw a `Failure`.
-import type { Place } from '../refusal.js';
+import { refusal, type Place } from '../refusal.js';
 import type { Expression } from '../statement.js';
 import { cast } from './casts.js';
 import { expression } from './nodes.js';
@@ -19,6 +19,9 @@ export function coalesce(given: readonly Expression[], place: Place): Expression
 
 export function nullif(left: Expression, right: Expression, place: Place): Expression {
   const [value, other] = withTimes([left, right]) as [Expression, Expression];
+  // In SQLite, `nullif(n, '7')` is never null for a number, even where `n = '7'` is true.
+  if (coerce(value, other) !== value || coerce(other, value) !== other)
+    throw refusal(other.place, 'nullif() does not convert a literal: give it two values of the same type');
   checkComparable(value, other);
   return expression({ kind: 'nullif' }, value.type, place, [value, other]);
 }

@@ -4,7 +4,7 @@ import { refusal, type Place } from '../refusal.js';
 import type { ExpressionOf, Value } from '../statement.js';
 import { abs, round } from './arithmetic.js';
 import { convert } from './casts.js';
-import { dayAt, dayOf } from './dates.js';
+import { dayOf, dayOfSeconds } from './dates.js';
 import type { Evaluate, Execution } from './execution.js';
 import { length, lower, substr, upper } from './text.js';
 import { toNumeric } from './values.js';
@@ -50,7 +50,7 @@ function implementationOf(call: Call): Implementation {
     case 'substr':
       return (value, position, ...count) => substr(value as string | Uint8Array, whole(position), ...count.map(whole));
     case 'date':
-      return operands.length === 1 ? (time) => dayOf(time, place) : (seconds) => dayAt(1000 * real(seconds), place);
+      return operands.length === 1 ? (time) => dayOf(time, place) : (seconds) => dayOfSeconds(real(seconds), place);
   }
 }
 
