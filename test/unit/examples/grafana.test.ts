@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { effects, openStore, table } from 'memoir';
+import { effects, openStore, schedule, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { metrics } from 'memoir/metrics';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -32,6 +32,7 @@ async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   await store.transact((tx) => {
     tx.tasks.insert({ id: 1 });
     tx.emit('Added', { id: 1 });
+    schedule(tx, 'Added', { id: 2 }, { at: tx.at + 3_600_000 });
   });
   await expect(store.transact((tx) => tx.tasks.insert({ id: 1 }))).rejects.toThrow('already has');
   using _view = store.asOf(0);
