@@ -138,7 +138,7 @@ describe('a control socket', () => {
     const control = await openControlSocket(program.store, program);
     await using _next = await openControlSocket(program.store, program);
     await control.close();
-    expect(await askProgram(program.dir, ping)).toEqual({ offset: 3, changes: 0 });
+    expect(await askProgram(program.dir, ping)).toEqual({ offset: 3, changes: 0, lineage: expect.any(String) });
   });
 
   it('says that a request is too large', { timeout: 60_000 }, async () => {

@@ -10,6 +10,7 @@ import { socketPath, type ControlAnswer, type ControlRequest, type KeyedRow, typ
 
 /** A store with a durable log, from `openStore`. */
 export interface ControlledStore {
+  readonly lineage?: string;
   readonly head: number;
   transact(body: never, options?: never): Promise<unknown>;
   undo(offset: number, options?: never): Promise<unknown>;
@@ -17,6 +18,7 @@ export interface ControlledStore {
 
 /** A store that was opened with `sync: true`. */
 interface ControlledSyncStore {
+  readonly lineage?: string;
   readonly head: number;
   transact(body: never, options?: never): unknown;
   undo(offset: number, options?: never): unknown;
@@ -173,7 +175,7 @@ async function readAll(request: IncomingMessage): Promise<Buffer> {
 async function perform(store: ControlledStore | ControlledSyncStore, request: ControlRequest): Promise<ControlAnswer> {
   switch (request.kind) {
     case 'ping':
-      return { offset: store.head, changes: 0 };
+      return { offset: store.head, changes: 0, ...(store.lineage !== undefined && { lineage: store.lineage }) };
     case 'undo':
       return answerOf(await store.undo(request.offset, { meta: request.meta } as never));
     case 'write': {

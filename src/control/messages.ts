@@ -10,7 +10,7 @@ export interface KeyedRow {
 
 /** What a running program can be asked to do. Each request is one transaction. */
 export type ControlRequest =
-  /** Only returns the newest offset. */
+  /** Only returns the newest offset and the lineage. */
   | { readonly kind: 'ping' }
   | {
       readonly kind: 'write';
@@ -28,6 +28,8 @@ export interface ControlAnswer {
   readonly offset: number;
   /** The number of changes in the batch; 0 if nothing has changed. */
   readonly changes: number;
+  /** The id of the program's log. Only in the answer to `ping`, and not from programs before memoir 0.4. */
+  readonly lineage?: string;
 }
 
 /** An answer, or an error of memoir without its stack. */

@@ -29,6 +29,7 @@ export class PostgresLog implements StoredLog {
   readonly #found: FoundLogs;
   readonly #controlDir: string | undefined;
   #exists: boolean;
+  #socketCheck: Promise<void> | undefined;
 
   private constructor(maintenance: LogMaintenance, found: FoundLogs, controlDir: string | undefined) {
     const { connectionString, schema, name } = maintenance.address;
@@ -47,7 +48,10 @@ export class PostgresLog implements StoredLog {
     const { log: name, schema = found.defaultSchema, control } = options;
     if (name === undefined || schema === undefined) {
       const missing = name === undefined ? '--log' : '--schema';
-      throw new Failure(EXIT.usage, printable(`${missing} must say which log of ${database}. ${logsText(found)}`));
+      throw new Failure(
+        EXIT.usage,
+        printable(`${missing} must say which log of ${database}. ${logsText(found, schema)}`),
+      );
     }
     return new PostgresLog(new LogMaintenance({ connectionString: url, schema, name }), found, control);
   }
@@ -55,7 +59,7 @@ export class PostgresLog implements StoredLog {
   /** Fails with the names of the other logs if this one does not exist. */
   get existing(): LogMaintenance {
     if (this.#exists) return this.#maintenance;
-    const message = `found no ${this.label}, schema ${this.place.schema}. ${logsText(this.#found)}`;
+    const message = `found no ${this.label}, schema ${this.place.schema}. ${logsText(this.#found, this.place.schema)}`;
     throw new Failure(EXIT.unreadable, printable(message));
   }
 
@@ -86,9 +90,8 @@ export class PostgresLog implements StoredLog {
 
   async askProgram(request: ControlRequest): Promise<ControlAnswer | undefined> {
     if (this.#controlDir === undefined) return undefined;
-    const answer = await askProgram(this.#controlDir, request);
-    if (answer !== undefined) return answer;
-    throw new Failure(EXIT.failed, `no program has a control socket in ${this.#controlDir}`);
+    await (this.#socketCheck ??= this.#checkSocket(this.#controlDir));
+    return askSocket(this.#controlDir, request);
   }
 
   async openToWrite(program: Program): Promise<WritingStore> {
@@ -110,6 +113,24 @@ export class PostgresLog implements StoredLog {
     if (store.role === 'writer') return store;
     await store.close();
     throw this.#lockedError('a process that has just started');
+  }
+
+  /** The socket could be that of any store, such as production's beside the URL of staging. */
+  async #checkSocket(dir: string): Promise<void> {
+    // A copy has the lineage of its original until a program opens it.
+    await this.#checkTimeline();
+    const before = await this.inspect();
+    const { lineage, offset } = await askSocket(dir, { kind: 'ping' });
+    const after = await this.inspect();
+    // Programs before memoir 0.4 tell only their offset.
+    const matches = lineage === undefined ? before.head <= offset && offset <= after.head : lineage === after.lineage;
+    if (matches) return;
+    const difference =
+      lineage === undefined
+        ? `it is at offset ${offset}, and the log at ${after.head}. If it only lags, repeat the command`
+        : `its lineage is ${lineage}, and that of the log is ${after.lineage}`;
+    const message = `the store of the control socket in ${dir} does not match ${this.label}: ${difference}`;
+    throw new Failure(EXIT.usage, printable(message));
   }
 
   /** The first process that writes decides whether the database is a copy, and only the program has `isCopy`. */
@@ -155,10 +176,16 @@ export function writerText(writer: SharedLogWriter | undefined): string {
   return printable(`process ${writer.process}${writer.address === undefined ? '' : ` at ${writer.address}`}`);
 }
 
-function logsText({ logs, defaultSchema, forbidden }: FoundLogs): string {
+async function askSocket(dir: string, request: ControlRequest): Promise<ControlAnswer> {
+  const answer = await askProgram(dir, request);
+  if (answer !== undefined) return answer;
+  throw new Failure(EXIT.failed, `no program has a control socket in ${dir}`);
+}
+
+function logsText({ logs, forbidden }: FoundLogs, chosenSchema: string | undefined): string {
   const names = logs
     .slice(0, LOGS_SHOWN)
-    .map(({ schema, name }) => (schema === defaultSchema ? name : `${name} (--schema ${schema})`));
+    .map(({ schema, name }) => (schema === chosenSchema ? name : `${name} (--schema ${schema})`));
   if (logs.length > LOGS_SHOWN) names.push(`and ${logs.length - LOGS_SHOWN} more`);
   const readable = names.length === 0 ? 'It has no logs that this role can read' : `Its logs: ${names.join(', ')}`;
   if (forbidden.length === 0) return readable;

@@ -150,6 +150,32 @@ it('leaves the only writer alone, and writes through its control socket or after
   expect(errors).toEqual([]);
 });
 
+it.each(['present', 'older'])('refuses the control socket of another log, with the %s memoir', async (version) => {
+  const [production, staging] = [`production-${version}`, `staging-${version}`];
+  const { store, put } = await start({ name: production });
+  await start({ name: staging });
+  if (version === 'older') await put(3);
+  const { head } = store;
+  const withoutLineage = { head, transact: store.transact.bind(store), undo: store.undo.bind(store) };
+  const dir = scratch();
+  await using _control = await openControlSocket(version === 'older' ? withoutLineage : store, { dir });
+  const importTo = (name: string) => on(name, 'import', 'stock', stockFile(), '--control', dir, ...DEFINITIONS);
+  for (const { code, err } of [await importTo(staging), await on(staging, 'undo', String(head), '--control', dir)]) {
+    expect(err).toContain(`does not match log ${staging}`);
+    expect(code).toBe(2);
+  }
+  expect((await importTo('absent')).err).toContain('found no log absent');
+  expect(store.head).toBe(head);
+  expect((await importTo(production)).code).toBe(0);
+  expect(store.head).toBe(head + 1);
+});
+
+it('names the schema of the logs that are not in the given one', async () => {
+  await start({ name: 'elsewhere' });
+  expect((await on('elsewhere', 'info', '--schema', 'wrong')).err).toContain('elsewhere (--schema public)');
+  expect((await memoir('info', server.url, '--schema', 'wrong')).err).toContain('elsewhere (--schema public)');
+});
+
 it('writes beside many writers, but only with the definitions of their release', async () => {
   const { store, errors, put } = await start({ name: 'many', writers: 'many' });
   expect((await on('many', 'undo', String(store.head), ...MAILING)).err).toBe('');
