@@ -1,6 +1,8 @@
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { currentSchema } from '../codecs/evolution/current-schema.js';
+import type { Kind } from '../codecs/schema-history/schema-history.js';
+import { traceName } from '../codecs/schema-history/trace-name.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import { openStream, scanStream } from '../features/events/stream-methods.js';
 import type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
@@ -177,10 +179,17 @@ export class StoreReader<S extends Tables, E extends Events> extends CoreReader<
   }
 
   [SETUP](): object {
-    const { settings, engine, erasures, streams } = this.#parts;
+    const { settings, engine, erasures, streams, retained } = this.#parts;
     streams.checkOpen();
     const schema = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-    return { schema, onError: settings.onError, whenErased: () => erasures.whenIdle() };
+    return {
+      schema,
+      onError: settings.onError,
+      whenErased: () => erasures.whenIdle(),
+      lastRestore: () => retained.lastRestore,
+      trace: (kind: Kind, name: string, field?: string) =>
+        schema.releases && traceName(schema.releases.of(schema), kind, name, field),
+    };
   }
 
   check(): void {

@@ -66,6 +66,8 @@ export interface SnapshotStore extends ReadableSnapshotStore {
 
 /** Read access to a log. */
 export interface ReadableLog {
+  /** The id of the last reset, even if that kept the lineage. Undefined if the log has recorded none. */
+  readonly lastRestore?: string | undefined;
   /** The id of the log. It changes when entries that were visible may have been lost, and when the log is reset. */
   readonly lineage: string;
   /** The oldest readable entry; `head + 1` if there is none. */

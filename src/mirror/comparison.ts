@@ -13,7 +13,7 @@ import type { State } from './stored-state.js';
 import { columnDefinition } from './table-changes.js';
 
 /** The state of the store that was read. */
-export type Staged = Pick<State, 'lineage' | 'offset' | 'at' | 'lastErasure'>;
+export type Staged = Pick<State, 'lineage' | 'offset' | 'at' | 'lastErasure' | 'lastRestore'>;
 
 /** Call its methods once each, in their order. */
 export class Comparison {
@@ -30,6 +30,7 @@ export class Comparison {
     const { store, layout } = this.#settings;
     for (const target of layout.targets) await this.#createStage(target);
     const { lineage, head, lastErasure } = store;
+    const lastRestore = this.#settings.lastRestore();
     const at = store.lastBatch()?.at;
     const view = store.asOf(head, { label: LABEL });
     try {
@@ -40,7 +41,7 @@ export class Comparison {
     } finally {
       view.close();
     }
-    return { lineage, offset: head, at, lastErasure };
+    return { lineage, offset: head, at, lastErasure, lastRestore };
   }
 
   /** Returns the first offset whose events the log still had. */

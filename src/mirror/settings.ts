@@ -4,32 +4,49 @@ import { digestOfText } from '../protocol/definitions.js';
 import type { Database } from './databases/database.js';
 import { Postgres, type Pool } from './databases/postgres.js';
 import { Sqlite } from './databases/sqlite.js';
-import { layoutOf, type Layout } from './layout/layout.js';
+import { layoutOf, type Layout, type Target } from './layout/layout.js';
 import { isValidName } from './layout/names.js';
 import type { MirrorOptions } from './mirror-types.js';
 
 /** A store without the types of its tables. Only one with a shared log has `sync`. */
 export type Source = ReadableStore<Tables, EventSchemas> & { sync?(): Promise<void> };
 
+/** What the schema history of the store says of a name: see its `NameTrace`. */
+export interface Trace {
+  readonly ids: readonly string[];
+  readonly drops: number;
+  readonly changes: string;
+}
+
 export interface MirrorSettings {
   readonly store: Source;
   readonly database: Database;
   readonly layout: Layout;
   readonly name: string;
+  readonly prefix: string;
   /** The name of the constraint by which the mirror recognises its tables. */
   readonly mark: string;
   readonly timeoutMs: number;
   readonly onError: (error: MemoirError) => unknown;
   /** Resolves when the batches no longer have the values of the store's `lastErasure`. */
   readonly whenErased: () => Promise<void>;
+  /** The id of the last restore that the store knows of. */
+  readonly lastRestore: () => string | undefined;
+  /** Undefined for a store without a schema history. */
+  readonly trace: (target: Target, field?: string) => Trace | undefined;
 }
 
 type AnyOptions = Readonly<MirrorOptions<Tables, EventSchemas>>;
 
 const SETUP = Symbol.for('memoir.setup');
 
+interface Setup extends Pick<MirrorSettings, 'onError' | 'whenErased' | 'lastRestore'> {
+  readonly schema: CurrentSchema;
+  trace(kind: 'tables' | 'events', name: string, field?: string): Trace | undefined;
+}
+
 interface WithSetup {
-  [SETUP]?(): { readonly schema: CurrentSchema } & Pick<MirrorSettings, 'onError' | 'whenErased'>;
+  [SETUP]?(): Setup;
 }
 
 const OPTIONS = ['postgres', 'sqlite', 'tables', 'events', 'name', 'prefix', 'schema', 'timeoutMs', 'onError'];
@@ -55,7 +72,10 @@ export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSetti
   const layout = layoutOf(tables, events, prefix);
   const mark = `memoir_mirror_${digestOfText(name)}`;
   const database = databaseOf(options, timeoutMs);
-  return { store: source, database, layout, name, mark, timeoutMs, onError, whenErased: setup.whenErased };
+  const { whenErased, lastRestore } = setup;
+  const trace: MirrorSettings['trace'] = (target, field) =>
+    setup.trace(target.isEvent ? 'events' : 'tables', target.source, field);
+  return { store: source, database, layout, name, mark, timeoutMs, onError, prefix, whenErased, lastRestore, trace };
 }
 
 function chosen<A extends { readonly name: string }>(option: string, all: readonly A[], names: unknown = []): A[] {

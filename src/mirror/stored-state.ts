@@ -10,6 +10,10 @@ export interface Made {
   readonly name: string;
   /** Absent if it is no longer in use. */
   readonly source?: string;
+  readonly aliases?: readonly string[];
+  /** From its trace, if the store has a schema history. */
+  readonly ids?: readonly string[] | undefined;
+  readonly drops?: number | undefined;
 }
 
 export interface MadeTable extends Made {
@@ -22,6 +26,9 @@ export interface State extends Position {
   /** The time of the batch at `offset`. It reveals a log that went back and grew again under the same lineage. */
   readonly at: number | undefined;
   readonly lastErasure: number;
+  readonly lastRestore: string | undefined;
+  /** A digest of the traces. It reveals releases that came and went while the mirror was stopped. */
+  readonly releases: string;
   /** That of the layout. */
   readonly digest: string;
   /** Counts the comparisons. It tells a takeover by another process from a database that went back to a backup. */

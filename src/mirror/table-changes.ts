@@ -11,6 +11,7 @@ import { attempt, type Database, type Relation, type Session } from './databases
 import type { Column } from './layout/columns.js';
 import type { Target } from './layout/layout.js';
 import { quote, substitute } from './layout/names.js';
+import { hasDroppedValues, isFormer, isReplaced, originOf } from './origins.js';
 import type { MirrorSettings } from './settings.js';
 import { foreignTableError, markConstraint, type Made, type MadeTable } from './stored-state.js';
 
@@ -40,6 +41,24 @@ export class TableChanges {
     return true;
   }
 
+  /** Finds the tables of a mirror that has no stored state, and empties them: nothing says what they contain. */
+  async reclaim(): Promise<MadeTable[]> {
+    const { database, query } = this.#session;
+    const { layout, mark, prefix } = this.#settings;
+    const tables: MadeTable[] = [];
+    for (const name of await database.markedTables(query, mark)) {
+      await query(`delete from ${database.table(name)}`);
+      const { columns } = (await this.#inspect(name))!;
+      const source = name.startsWith(prefix) ? name.slice(prefix.length) : name;
+      const target = layout.targets.find((one) => isFormer({ name, source }, one));
+      // Other columns may be the user's.
+      const aliases = new Set(target?.fields.flatMap((field) => field.aliases));
+      const fields = [...aliases].map((alias) => ({ name: alias, source: alias }));
+      tables.push({ name, source, isEvent: columns.has('_offset'), fields });
+    }
+    return tables;
+  }
+
   /** Returns the tables that the mirror has afterwards. */
   async apply(before: readonly MadeTable[]): Promise<MadeTable[]> {
     const { database, query } = this.#session;
@@ -52,21 +71,24 @@ export class TableChanges {
 
     const after: MadeTable[] = [];
     for (const target of targets) {
-      const { name, source, isEvent } = target;
+      const { name, isEvent } = target;
+      const origin = originOf(target, this.#settings.trace(target));
       const found = await this.#inspect(name);
       if (found?.hasMark === false) throw foreignTableError(this.#settings.name, name);
-      const made = found === undefined ? await this.#renameOrCreate(target, unused) : owned.get(database.fold(name));
-      if (made !== undefined && made.isEvent !== isEvent) await query(`delete from ${database.table(name)}`);
-      after.push({ name, source, isEvent, fields: await this.#changeColumns(target, made?.fields ?? []) });
+      const made =
+        found === undefined ? await this.#renameOrCreate(target, origin, unused) : owned.get(database.fold(name));
+      if (made !== undefined && (made.isEvent !== isEvent || isReplaced(made, origin)))
+        await query(`delete from ${database.table(name)}`);
+      after.push({ ...origin, isEvent, fields: await this.#changeColumns(target, made?.fields ?? []) });
     }
     for (const { name } of unused) await query(`delete from ${database.table(name)}`);
     return [...after, ...unused];
   }
 
   /** Returns the table that it has renamed, and takes it out of `unused`. */
-  async #renameOrCreate(target: Target, unused: Set<MadeTable>): Promise<MadeTable | undefined> {
+  async #renameOrCreate(target: Target, origin: Made, unused: Set<MadeTable>): Promise<MadeTable | undefined> {
     const { database, query } = this.#session;
-    const former = [...unused].find((made) => made.isEvent === target.isEvent && isFormer(made, target));
+    const former = [...unused].find((made) => made.isEvent === target.isEvent && isFormer(made, origin));
     if (former !== undefined) {
       await query(`alter table ${database.table(former.name)} rename to ${quote(target.name)}`);
       unused.delete(former);
@@ -89,7 +111,14 @@ export class TableChanges {
     const typeOf = ({ name }: Made): string | undefined => types.get(database.fold(name));
     const unused = new Set(this.#without(before, target.fields).filter((made) => typeOf(made) !== undefined));
 
-    for (const field of target.fields.filter((one) => typeOf(one) === undefined)) {
+    const fields = target.fields.map((field) => originOf(field, this.#settings.trace(target, field.source)));
+    // The comparison does not reach the events that only the mirror has.
+    for (const made of target.isEvent ? before : []) {
+      const field = fields.find(({ name }) => name === made.name) ?? fields.find((one) => isFormer(made, one));
+      if (field !== undefined && typeOf(made) !== undefined && hasDroppedValues(made, field))
+        await query(`update ${table} set ${quote(made.name)} = null`);
+    }
+    for (const field of fields.filter((one) => typeOf(one) === undefined)) {
       const former = [...unused].find((made) => isFormer(made, field));
       if (former === undefined) continue;
       await query(`alter table ${table} rename column ${quote(former.name)} to ${quote(field.name)}`);
@@ -109,7 +138,7 @@ export class TableChanges {
       await query(`alter table ${table} add column ${columnDefinition(database, column)}`);
     }
     const left = await this.#removeColumns(target, unused);
-    return [...target.fields.map(({ name, source }) => ({ name, source })), ...left];
+    return [...fields, ...left];
   }
 
   /** Returns those that it could only empty. */
@@ -118,7 +147,7 @@ export class TableChanges {
     const table = database.table(target.name);
     const left: Made[] = [];
     for (const { name, source } of columns) {
-      if (await attempt(query, `alter table ${table} drop column ${quote(name)}`)) continue;
+      if (await this.#dropColumn(target, { name, source: source ?? name })) continue;
       left.push({ name });
       if (source === undefined) continue;
       await query(`update ${table} set ${quote(name)} = null`);
@@ -128,6 +157,21 @@ export class TableChanges {
       this.warnings.push(new MemoirError('SchemaIncompatible', message, { table: target.name }));
     }
     return left;
+  }
+
+  /** False if the database refuses. PostgreSQL also drops the indexes that use the column (manual, "ALTER TABLE"). */
+  async #dropColumn({ name: table }: Target, { name, source }: Made): Promise<boolean> {
+    const { database, query } = this.#session;
+    const before = await database.indexes(query, table);
+    if (!(await attempt(query, `alter table ${database.table(table)} drop column ${quote(name)}`))) return false;
+    const after = await database.indexes(query, table);
+    for (const index of before.filter((one) => !after.includes(one))) {
+      const message =
+        `the field ${show(source)} of the mirrored table ${show(table)} is gone or has another type, and the index ` +
+        `${show(index)} was dropped with its column: define it again`;
+      this.warnings.push(new MemoirError('SchemaIncompatible', message, { table }));
+    }
+    return true;
   }
 
   #without<A extends Made>(all: readonly A[], wanted: readonly Made[]): A[] {
@@ -140,8 +184,4 @@ export class TableChanges {
     const { database, query } = this.#session;
     return database.inspect(query, name, this.#settings.mark);
   }
-}
-
-function isFormer(made: Made, { source, aliases }: Pick<Target, 'source' | 'aliases'>): boolean {
-  return [source, ...aliases].some((name) => name === made.source);
 }

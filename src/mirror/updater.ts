@@ -9,6 +9,7 @@
 
 import { MemoirError } from '../entries/index.js';
 import { isSameLog, platform, show } from '../entries/internal.js';
+import { digestOfText } from '../protocol/definitions.js';
 import { applyBatches } from './apply-batches.js';
 import { Comparison } from './comparison.js';
 import type { Session } from './databases/database.js';
@@ -39,11 +40,12 @@ export class Updater {
 
   /** @param wasReset true if the state of the store was replaced since the last update */
   async update(session: Session, wasReset: boolean): Promise<Update> {
-    const { store, name } = this.#settings;
+    const { store, name, lastRestore } = this.#settings;
     const state = await readState(session, name);
     if (state !== undefined) {
       // Another process may know more of a shared log.
-      if (state.lineage !== store.lineage || state.offset > store.head) await store.sync?.();
+      if (state.lineage !== store.lineage || state.offset > store.head || state.lastRestore !== lastRestore())
+        await store.sync?.();
       if (this.#leavesToOther(state)) return { state, warnings: this.#takeoverWarnings(state), standsBy: true };
     }
     const update = await this.#write(session, state, wasReset);
@@ -86,7 +88,7 @@ export class Updater {
   }
 
   async #write(session: Session, state: State | undefined, wasReset: boolean): Promise<Update> {
-    const { store, layout } = this.#settings;
+    const { store, layout, lastRestore } = this.#settings;
     const isInHistory = state !== undefined && (await this.#isInHistory(state));
     const canContinue =
       isInHistory &&
@@ -95,9 +97,16 @@ export class Updater {
       (await new TableChanges(session, this.#settings).isIntact()) &&
       state.lineage === store.lineage &&
       state.lastErasure === store.lastErasure &&
+      !isRestoredSince(state, lastRestore()) &&
+      state.releases === this.#releases() &&
       state.offset + 1 >= store.retainedFrom;
     if (!canContinue) return this.#compare(session, state, isInHistory);
     return { state: state.offset === store.head ? state : await applyBatches(session, this.#settings, state) };
+  }
+
+  #releases(): string {
+    const { layout, trace } = this.#settings;
+    return digestOfText(layout.targets.map((target) => trace(target)?.changes).join());
   }
 
   /** False if the state is known not to be one of the store's past. */
@@ -114,20 +123,28 @@ export class Updater {
   async #compare(session: Session, before: State | undefined, isInHistory: boolean): Promise<Update> {
     const { layout, name } = this.#settings;
     const changes = new TableChanges(session, this.#settings);
-    const tables = await changes.apply(before?.tables ?? []);
+    const releases = this.#releases();
+    const tables = await changes.apply(before?.tables ?? (await changes.reclaim()));
     const comparison = new Comparison(session, this.#settings);
     const staged = await comparison.stageRows();
     const floor = await comparison.stageEvents(staged);
     const isSameHistory = before !== undefined && isInHistory && isSameLog(before.lineage, staged.lineage);
     // Nothing tells which of the events that the log has dropped contain erased values.
-    const keepsOldEvents = isSameHistory && before.lastErasure === staged.lastErasure;
+    const keepsOldEvents =
+      isSameHistory && before.lastErasure === staged.lastErasure && !isRestoredSince(before, staged.lastRestore);
     await comparison.writeDifferences(keepsOldEvents ? floor : 0);
 
     const warnings = [...changes.warnings];
     if (isSameHistory && before.offset + 1 < floor) warnings.push(missedEventsError(name, before.offset + 1, floor));
     const generation = (before?.generation ?? 0) + 1;
-    return { state: { ...staged, digest: layout.digest, generation, tables }, warnings };
+    const lastRestore = staged.lastRestore ?? before?.lastRestore;
+    return { state: { ...staged, lastRestore, releases, digest: layout.digest, generation, tables }, warnings };
   }
+}
+
+/** A restore of a store into itself keeps the lineage, and is how values leave a log that cannot be rewritten. */
+function isRestoredSince(state: State, lastRestore: string | undefined): boolean {
+  return lastRestore !== undefined && lastRestore !== state.lastRestore;
 }
 
 function missedEventsError(name: string, requested: number, floor: number): MemoirError {

@@ -47,6 +47,11 @@ export class BlockReader implements ReadableLog {
     return this.newest?.lineage ?? '';
   }
 
+  get lastRestore(): string | undefined {
+    const generation = this.newest?.generation;
+    return generation === '0' ? undefined : generation;
+  }
+
   get head(): number {
     return this.newest?.head ?? 0;
   }

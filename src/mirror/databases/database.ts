@@ -44,6 +44,10 @@ export interface Database {
   /** Makes the schema ready for tables. Other callers wait until the transaction has ended. */
   prepareSchema(query: Query): Promise<void>;
   inspect(query: Query, name: string, mark: string): Promise<Relation | undefined>;
+  /** The names of the tables that were created with a mark. */
+  markedTables(query: Query, mark: string): Promise<string[]>;
+  /** The names of the indexes of a table. */
+  indexes(query: Query, table: string): Promise<string[]>;
   /** Lets a column hold another type, and keeps its indexes. False if it cannot. */
   changeType(query: Query, change: TypeChange): Promise<boolean>;
   /** Call when no transaction is open. The user's pool or connection stays open. */

@@ -37,6 +37,15 @@ const INSPECT = `
   left join pg_catalog.pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
   where c.oid = to_regclass($1)`;
 
+/** A user's copy by `like … including all` has the mark, too, but its key has another name. */
+const MARKED_TABLES = `
+  select c.relname::text as name from pg_catalog.pg_class c
+  join pg_catalog.pg_namespace n on n.oid = c.relnamespace and n.nspname = $1
+  join pg_catalog.pg_constraint m on m.conrelid = c.oid and m.conname = $2
+  join pg_catalog.pg_constraint k on k.conrelid = c.oid and starts_with(k.conname, 'memoir_key_')`;
+
+const INDEXES = 'select indexname::text as name from pg_catalog.pg_indexes where schemaname = $1 and tablename = $2';
+
 /** Without a listener, a lost connection ends the process. The next statement finds out. */
 function ignore(): void {}
 
@@ -105,6 +114,16 @@ export class Postgres implements Database {
       hasMark: rows[0]!['marked'] === 'true',
       columns: new Map(rows.map((row) => [row['name']!, row['type']!])),
     };
+  }
+
+  async markedTables(query: Query, mark: string): Promise<string[]> {
+    const rows = await query(MARKED_TABLES, [this.#schema, mark]);
+    return rows.map((row) => row['name']!);
+  }
+
+  async indexes(query: Query, table: string): Promise<string[]> {
+    const rows = await query(INDEXES, [this.#schema, table]);
+    return rows.map((row) => row['name']!);
   }
 
   async changeType(query: Query, { table, column, to }: TypeChange): Promise<boolean> {

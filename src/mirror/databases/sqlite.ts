@@ -12,6 +12,8 @@ const lastTransactions = new WeakMap<SqliteDatabase, Promise<unknown>>();
 
 const STATEMENTS_MAX = 64;
 
+const TABLES_WITH_TEXT = "select name from main.sqlite_master where type = 'table' and instr(sql, ?) > 0";
+
 export class Sqlite implements Database {
   readonly types = SQLITE_TYPES;
   readonly same = 'is';
@@ -55,6 +57,16 @@ export class Sqlite implements Database {
       hasMark: found['sql']!.includes(`constraint ${quote(mark)} check`),
       columns: new Map(columns.map((column) => [this.fold(column['name']!), column['type']!])),
     };
+  }
+
+  async markedTables(query: Query, mark: string): Promise<string[]> {
+    const rows = await query(TABLES_WITH_TEXT, [`constraint ${quote(mark)} check`]);
+    return rows.map((row) => row['name']!);
+  }
+
+  async indexes(query: Query, table: string): Promise<string[]> {
+    const rows = await query("select name from pragma_index_list(?, 'main')", [table]);
+    return rows.map((row) => row['name']!);
   }
 
   /** SQLite cannot change a type, but both types of numbers hold any number. */
