@@ -200,6 +200,7 @@ export class EntryApplier {
       const { offset } = this.#append({ ...entry, outcome: 'skipped' }, at);
       return { status: 'skipped', index, offset, message: 'its timer is no longer the first one that is due' };
     }
+    if (timer.mismatch !== undefined) throw this.#invalid(index, `this node cannot fire its timer: ${timer.mismatch}`);
     const handler = this.#handlerOf(FIRE_TIMER, index, () => info);
     const done = this.#transact(command, info, sortedMeta({ ...timer.meta, ...entry, outcome: 'accepted' }), handler);
     if ('offset' in done) return { status: 'accepted', index, offset: done.offset, value: undefined };

@@ -73,6 +73,7 @@ export class TransactionRunner {
   readonly #parts: TransactionRunnerParts;
   readonly #expectations: ExpectationParts;
   #running = false;
+  #latestTime = Infinity;
   /** Kept until the next transaction, for the reason that `keepHiddenClass` gives. */
   lastFacade: PublicTransaction | undefined;
 
@@ -256,7 +257,20 @@ export class TransactionRunner {
     const now = Math.trunc(this.#parts.clock());
     if (!Number.isSafeInteger(now))
       throw new MemoirError('OptionInvalid', `clock must return milliseconds since 1970, got ${now}`);
-    return Math.max(now, this.#parts.committer.lastAt);
+    return Math.max(Math.min(now, this.#latestTime), this.#parts.committer.lastAt);
+  }
+
+  /** Runs work whose transactions get an earlier time than that of the clock, if `timeFor` returns one. */
+  datedBy<A>(clock: { timeFor(now: number): number }, work: () => A): A {
+    const outer = this.#latestTime;
+    const now = this.now();
+    const time = clock.timeFor(now);
+    if (time < now) this.#latestTime = Math.floor(time);
+    try {
+      return work();
+    } finally {
+      this.#latestTime = outer;
+    }
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { EventDefinition } from './event.js';
+import { nameOfId } from '../../codecs/schema-history/schema-history.js';
 import { cloneData, setOwn } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import type { AnyEvent } from '../../log/batch.js';
@@ -34,9 +35,11 @@ function definitionOf(events: EventDefinitions, type: string): readonly [string,
   if (present !== undefined) return [type, present];
   const renamed = [...events].find(([, { aliases }]) => aliases.includes(type));
   if (renamed !== undefined) return renamed;
-  throw new MemoirError('EventUnknown', `the store no longer has the event type ${show(type)}: define it`, {
-    event: type,
-  });
+  const event = nameOfId(type);
+  const advice = events.has(event)
+    ? 'the present type of that name is another one'
+    : 'define it, unless it was dropped';
+  throw new MemoirError('EventUnknown', `the store no longer has the event type ${show(event)}: ${advice}`, { event });
 }
 
 /** As logs are read: migration steps convert older versions, and the options of fields what has the present one. */

@@ -120,8 +120,7 @@ export class Alarm implements Listener {
         const committed = work.runDue(time);
         // A test that advances fake timers synchronously needs the next timer to be set at once.
         if (isThenable(committed)) await committed;
-        // The clock has jumped, or the work cannot be done, which has been reported.
-        if (committer.head === head) pauseMs = work.retryMs;
+        if (committer.head === head) pauseMs = this.#pauseWithoutProgress(time);
         this.#failures = 0;
       } catch (error) {
         pauseMs = Math.min(work.retryMs * 2 ** this.#failures++, CHECK_MS);
@@ -138,6 +137,13 @@ export class Alarm implements Listener {
     this.#isRunning = false;
     // A pending batch may have removed what was due, and no listener is called if a shared log refuses that batch.
     this.#schedule(committer.pending.length > 0 ? now + WRITABLE_MS : Infinity);
+  }
+
+  /** Either the clock has jumped and the work is not due yet, or it cannot be done. Both have been reported. */
+  #pauseWithoutProgress(time: number): number {
+    const { retryMs } = this.#work;
+    const dueInMs = Math.ceil(this.#work.next() - time);
+    return dueInMs > 0 ? Math.min(dueInMs, retryMs) : retryMs;
   }
 
   #isWritable(): boolean {

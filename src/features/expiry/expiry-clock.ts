@@ -38,11 +38,12 @@ export class ExpiryClock {
 
   /** The time by which rows expire in a transaction: its own, or that of the steady clock after a jump. */
   timeFor(at: number): number {
-    const { clockJumpMax, onError, steadyClock } = this.#parts;
+    const { clock, clockJumpMax, onError, steadyClock } = this.#parts;
     const steady = steadyClock();
     const expected = steady + this.#lead;
     if (at <= expected) {
-      this.#hasJumped = false;
+      // The store dates its own transactions by the old time while the jump lasts.
+      this.#hasJumped &&= Math.trunc(clock()) > expected;
     } else if (!this.#hasJumped) {
       // The steady clock stands still while the machine is suspended, so that short times add up.
       if (at <= expected + clockJumpMax) this.#lead = at - steady;
@@ -51,7 +52,7 @@ export class ExpiryClock {
         onError(jumpError(at, expected, this.#consequence));
       }
     }
-    return this.#hasJumped ? expected : at;
+    return this.#hasJumped ? Math.min(expected, at) : at;
   }
 
   /** Lets rows expire by the present time, after a jump to it. */

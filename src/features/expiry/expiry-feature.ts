@@ -28,11 +28,11 @@ export function addExpiry(parts: Needed): Pick<ExpiryParts, 'expirer'> {
 
 /** Deletes rows as soon as they expire, while no transaction does. */
 export function startExpiryAlarm(parts: ExpiryParts, writer: StoreWriter): Alarm {
-  const { expirer } = parts;
+  const { expirer, transactions } = parts;
   return new Alarm(parts, writer, {
     retryMs: 60_000,
     next: () => expirer.next(),
     timeFor: (at) => expirer.timeFor(at),
-    runDue: () => writer.commit(() => expirer.deleteDue(0, 1)),
+    runDue: () => writer.commit(() => transactions.datedBy(expirer, () => expirer.deleteDue(0, 1))),
   });
 }

@@ -1,6 +1,6 @@
 import type { Meta } from '../../log/batch.js';
 import { PublicTransaction } from '../../txn/transaction.js';
-import { fireTimer, firingMeta, parkedError, parkTimer, storedMessage } from '../timers/fire-timer.js';
+import { eventOfTimer, fireTimer, firingMeta, parkedError, parkTimer, storedMessage } from '../timers/fire-timer.js';
 import { nextTimeOf } from '../timers/next-time.js';
 import type { TimerRow } from '../timers/timer-row.js';
 import type { TimerParts } from '../timers/timers-feature.js';
@@ -10,7 +10,7 @@ export interface Firing {
   readonly serial: number;
   /** Undefined if the timer ends. */
   readonly next: number | undefined;
-  /** Why the leader has no next time for a timer that needs one. */
+  /** Why all nodes park the timer: the leader cannot make its event, or has no next time for it. */
   readonly error: string | undefined;
 }
 
@@ -18,6 +18,8 @@ export interface Firing {
 export interface DueTimer {
   /** What it adds to the `meta` of the entry's batch. */
   readonly meta: Meta;
+  /** Why this node cannot make the event, although the leader can. Parking it here would let the nodes diverge. */
+  readonly mismatch: string | undefined;
   /** Appends the batch of the entry, which parks the timer. Returns its offset. */
   park(cause: unknown, labels: { readonly id: string; readonly meta: Meta }): number;
 }
@@ -43,7 +45,7 @@ export class MachineTimers {
     const { timerQueue, settings } = this.#parts;
     return timerQueue.due(time, FIRINGS_MAX).map((row) => {
       try {
-        return { serial: row.serial, next: nextTimeOf(row, time, settings.repeats), error: undefined };
+        return { serial: row.serial, next: nextTimeOf(row, time, settings.repeats), error: this.#eventError(row) };
       } catch (error) {
         return { serial: row.serial, next: undefined, error: storedMessage(error) };
       }
@@ -51,7 +53,7 @@ export class MachineTimers {
   }
 
   /** Undefined if the timer has fired, was moved or cancelled, or is no longer the first one. */
-  find({ serial }: Firing, at: number): DueTimer | undefined {
+  find({ serial, error }: Firing, at: number): DueTimer | undefined {
     const { transactions, settings } = this.#parts;
     const row = this.#first(at);
     if (row?.serial !== serial) return undefined;
@@ -61,7 +63,7 @@ export class MachineTimers {
       settings.onError(parkedError(row, cause));
       return offset;
     };
-    return { meta: firingMeta(row), park };
+    return { meta: firingMeta(row), mismatch: error === undefined ? this.#eventError(row) : undefined, park };
   }
 
   /** Fires the timer that `find` has found. */
@@ -69,6 +71,15 @@ export class MachineTimers {
     if (error !== undefined) throw new Error(error);
     const open = PublicTransaction.openOf(tx as PublicTransaction);
     fireTimer(open, this.#first(open.at)!, next, this.#parts.settings.events);
+  }
+
+  #eventError(row: TimerRow): string | undefined {
+    try {
+      eventOfTimer(row, this.#parts.settings.events);
+      return undefined;
+    } catch (error) {
+      return storedMessage(error);
+    }
   }
 
   #first(time: number): TimerRow | undefined {

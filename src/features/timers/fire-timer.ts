@@ -1,11 +1,12 @@
 // What the transactions write that fire and park a timer. Stores and state machines share it.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { nameOfId } from '../../codecs/schema-history/schema-history.js';
 import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
-import type { AnyBatch, AnyChange, Meta } from '../../log/batch.js';
+import type { AnyBatch, AnyChange, AnyEvent, Meta } from '../../log/batch.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
@@ -37,12 +38,17 @@ export function fireTimer(
   next: number | undefined,
   events: EventDefinitions,
 ): void {
-  refuseNewerVersion(row, events);
-  const { type, data, stream } = storedEvent(events, { ...row, stream: row.stream, position: undefined });
+  const { type, data, stream } = eventOfTimer(row, events);
   eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
   const timers = tx.writer(TIMERS_TABLE);
   if (next === undefined) timers.delete(row.timerKey);
   else withNextSerial(tx, (serial) => timers.update(row.timerKey, { at: next, serial }));
+}
+
+/** Throws if this release lacks the type or the version of the event, or if the data do not fit. */
+export function eventOfTimer(row: TimerRow, events: EventDefinitions): AnyEvent {
+  refuseNewerVersion(row, events);
+  return storedEvent(events, { ...row, stream: row.stream, position: undefined });
 }
 
 function refuseNewerVersion({ type, version }: TimerRow, events: EventDefinitions): void {
@@ -71,7 +77,8 @@ export function storedMessage(error: unknown): string {
 }
 
 /** What `onError` gets when a timer is parked. */
-export function parkedError({ timerKey, type }: TimerRow, cause: unknown): MemoirError {
+export function parkedError({ timerKey, type: stored }: TimerRow, cause: unknown): MemoirError {
+  const type = nameOfId(stored);
   const message =
     `the timer ${show(timerKey)} for ${show(type)} cannot fire, and is parked: ${messageOf(cause)}. Remove the ` +
     'cause and call retryTimer, or cancel it with unschedule';

@@ -1,3 +1,4 @@
+import { nameOfId } from '../../codecs/schema-history/schema-history.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { Timer } from './timer-types.js';
 
@@ -19,5 +20,7 @@ export const PARKED_INDEX = 'parked';
 /** A copy for users. */
 export function timerOf(row: TimerRow): Timer {
   const { timerKey: key, version: _version, offset: _offset, serial: _serial, ...fields } = row;
-  return cloneData({ key, ...fields });
+  const type = nameOfId(row.type);
+  // A type that is kept under an id is not the one that has its name in this release.
+  return cloneData({ key, ...fields, type, data: type === row.type ? row.data : {} });
 }

@@ -93,7 +93,8 @@ export class TimerRunner implements DueWork {
       return outcome;
     };
     const outcomes = this.#parts.timerQueue.due(time, GROUP_MAX).map(() => {
-      const outcome = this.#writer.commit(() => this.#fireFirst(time));
+      // The times of batches never decrease, so a wrong date would outlast the correction of the clock.
+      const outcome = this.#writer.commit(() => this.#parts.transactions.datedBy(this, () => this.#fireFirst(time)));
       return outcome instanceof Promise ? outcome.then(report) : report(outcome);
     });
     return outcomes.some(isThenable) ? Promise.all(outcomes as Promise<Outcome>[]) : (outcomes as Outcome[]);

@@ -52,7 +52,7 @@ export class TimerWriter implements TimerStatements {
 
   unschedule(key: unknown): void {
     checkTimerKey(key);
-    this.#apply((_, table) => void table.delete(key));
+    this.#apply((tx, table) => deleteTimer(tx, table, key));
   }
 
   retry(key: unknown): void {
@@ -96,6 +96,13 @@ function putTimer(tx: OpenTransaction, table: TimerTable, timer: NewTimer): void
     if (replaced !== undefined && unknownFieldsOf(replaced) !== undefined) table.delete(timerKey);
     table.put({ ...timer, timerKey, offset: tx.offset, serial });
   });
+}
+
+/** No limit applies to parking, so what that has added to the row does not count against `batchBytesMax`. */
+function deleteTimer(tx: OpenTransaction, table: TimerTable, key: string): void {
+  const parked = table.get(key)?.['parked'];
+  if (parked !== undefined) tx.bytes -= sizeOf({ parked });
+  table.delete(key);
 }
 
 function freeKey(table: TimerTable, serial: number): string {

@@ -71,4 +71,19 @@ describe('the timers of a state machine', () => {
     expect([await woken, textsOf(leader.store)]).toEqual([at, []]);
     await expect(leader.waitForTimer({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'WaitAborted' });
   });
+
+  it('are parked everywhere if the leader lacks their type, and halt a follower that lacks it', async () => {
+    const { leader: knowing, set } = cluster();
+    set('a', 1);
+    set('b', 2);
+    const others = { Other: t.strict({}) };
+    const idle = commandOn(tables, others)(t.null, () => undefined);
+    const lacking = createFsm({ tables, events: others, commands: { idle }, onError() {} });
+    await lacking.restore(knowing.snapshot().persist());
+    const parking = { index: 3, term: 1, data: lacking.timerEntries({ at: 9 })[0]! };
+    expect([knowing.apply(parking).status, lacking.apply(parking).status]).toEqual(['rejected', 'rejected']);
+    const firing = { index: 4, term: 2, data: knowing.timerEntries({ at: 9 })[0]! };
+    expect(knowing.apply(firing).status).toBe('accepted');
+    expect(() => lacking.apply(firing)).toThrow(/cannot fire its timer.*has halted/);
+  });
 });

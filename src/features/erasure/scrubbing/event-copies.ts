@@ -9,6 +9,8 @@ import { changeInline } from '../older-schemas/inline-values.js';
 import type { StoredNames } from '../older-schemas/stored-names.js';
 import { TIMER_KEY, TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
 import type { TimerRow } from '../../timers/timer-row.js';
+import { ERASED_TEXT } from '../texts/old-texts.js';
+import { scrubbedTimerKey, withScrubbedTimerKey } from './timer-keys.js';
 
 /** The tables with copies of events, names of streams, or outcomes of commands. They are erased like the log. */
 export const EVENT_COPIES: ReadonlySet<string> = new Set([
@@ -39,9 +41,9 @@ export function scrubbedCopy(
     : {
         // Deliveries of a stream stay in order, under its new name.
         stream: scrubber.everywhere.replace(row['stream']),
-        ...(hasEvent && fieldsOfEvent(row as EventRow, scrubber, origin)),
+        ...(hasEvent && fieldsOfEvent(given, row as EventRow, scrubber, origin)),
         ...(table === DELIVERIES_TABLE && fieldsOfDelivery(row as DeliveryRow, scrubber)),
-        ...(table === TIMERS_TABLE && fieldsOfTimer(row as TimerRow, scrubber)),
+        ...(table === TIMERS_TABLE && fieldsOfTimer(given, row as TimerRow, scrubber)),
       };
   const changed = Object.entries(fields).filter(([name, value]) => value !== row[name]);
   if (changed.length === 0) return row;
@@ -67,27 +69,32 @@ function withScrubbedData(row: EventRow, scrubber: DataScrubber, origin: Origin,
   return changeInline(row, { object, nested }, 'data');
 }
 
-function fieldsOfEvent({ meta, id }: EventRow, scrubber: DataScrubber, origin: Origin): Row {
+function fieldsOfEvent(given: Row, row: EventRow, scrubber: DataScrubber, origin: Origin): Row {
+  const { everywhere } = scrubber;
+  const meta = scrubber.meta(row.meta, origin);
+  const parked = given['parked'] as Row | undefined;
+  // An error can quote the event in any form, which no search would find.
+  const losesError = parked !== undefined && (row !== given || meta !== row.meta);
   return {
-    meta: scrubber.meta(meta, origin),
-    id: scrubber.everywhere.isIn(id) ? undefined : id,
+    meta: row === given ? meta : withScrubbedTimerKey(meta, given, row),
+    id: everywhere.isIn(row.id) ? undefined : row.id,
+    parked: losesError ? { ...parked, error: ERASED_TEXT } : everywhere.replace(parked),
   };
 }
 
-function fieldsOfDelivery({ key, parked }: DeliveryRow, { everywhere }: DataScrubber): Row {
+function fieldsOfDelivery({ key }: DeliveryRow, { everywhere }: DataScrubber): Row {
   return {
     // After the effect, the time and the place comes the id of the batch.
     key: key.replace(/(?<=^(?:[^:]*:){3}).*/s, (id) => everywhere.replace(id)),
-    parked: everywhere.replace(parked),
   };
 }
 
-function fieldsOfTimer({ timerKey, stream, parked }: TimerRow, { everywhere }: DataScrubber): Row {
+function fieldsOfTimer(given: Row, row: TimerRow, { everywhere }: DataScrubber): Row {
+  const { timerKey, stream } = row;
   return {
-    timerKey: everywhere.replace(timerKey),
+    timerKey: scrubbedTimerKey(everywhere.replace(timerKey), given, row),
     // Like the earlier events of that stream, its event will be in none.
     stream: everywhere.isIn(stream) ? undefined : stream,
-    parked: everywhere.replace(parked),
   };
 }
 

@@ -19,6 +19,8 @@ import { changeInline, isInlineName } from '../older-schemas/inline-values.js';
 import { SAME_NAMES, type StoredNames, type StoredTable } from '../older-schemas/stored-names.js';
 import type { UndefinedTables } from './undefined-tables.js';
 import { isFiring } from '../../timers/fire-timer.js';
+import { TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
+import { timerKeyIn, withScrubbedTimerKey } from './timer-keys.js';
 
 /** Changes batches and rows as if the erased values had never been there. */
 export class Scrubber {
@@ -112,7 +114,7 @@ export class Scrubber {
     const origin = this.#originOf(batch, names);
     const changes = mapChanged(batch.changes, (change) => this.#change(change, offset, names));
     const events = mapChanged(batch.events, (event) => this.#event(event, origin, names));
-    const meta = this.#meta(batch, origin);
+    const meta = this.#withoutTimerKey(this.#meta(batch, origin), batch, names);
     const isIdGone = batch.hasGeneratedId !== true && this.#data.isGone(batch.id, { offset, place: 'id' });
     const hasOtherLabels = meta !== batch.meta || isIdGone;
     if (hasOtherLabels) this.findings.touchLabels(batch);
@@ -257,6 +259,13 @@ export class Scrubber {
     const named = isNamed && batch.offset < this.last ? this.#data.everywhere.replace(key) : key;
     if (meta === given && old === undefined && (isNamed ? named === key : key === undefined)) return batch.meta;
     return { ...meta, erases: isNamed ? { ...rest, key: named } : rest };
+  }
+
+  #withoutTimerKey(meta: Meta, batch: AnyBatch, names: StoredNames): Meta {
+    const timerKey = timerKeyIn(batch.meta);
+    const timer = batch.changes.find(({ table, key }) => table === TIMERS_TABLE && key === timerKey)?.before;
+    if (timer === undefined || !isEventCopy(TIMERS_TABLE, timer)) return meta;
+    return withScrubbedTimerKey(meta, timer, this.copy(TIMERS_TABLE, timer, names));
   }
 
   #createSearch(): ByteSearch {

@@ -1,5 +1,6 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { unknownValuesOf, withUnknownValues } from '../../../codecs/evolution/unknown-values.js';
+import { TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
 import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { projectionsIn, RESERVED_PREFIX } from '../../../txn/metadata/reserved-sequences.js';
@@ -82,11 +83,12 @@ export class UndefinedTables {
 }
 
 function copyError(table: string): MemoirError {
-  return refusal(table, 'has erased values for effects, timers, streams as state or commands');
+  if (table === TIMERS_TABLE) return refusal(table, 'has timers with erased values', 'defines their `events`');
+  return refusal(table, 'has erased values for effects, streams as state or commands');
 }
 
-function refusal(table: string, why: string): MemoirError {
+function refusal(table: string, why: string, remedy = 'has it, or drop the table with `drop`'): MemoirError {
   const reason = `${table}: is not defined here, and ${why}`;
-  const message = `${reason}. Nothing was erased. Erase with a release that has it, or drop the table with \`drop\``;
+  const message = `${reason}. Nothing was erased. Erase with a release that ${remedy}`;
   return new MemoirError('SchemaIncompatible', message, { table, reasons: [reason] });
 }

@@ -224,8 +224,18 @@ export class OldTexts {
   #isDistinctive(text: string): boolean {
     const fields = this.#found.get(text)!;
     if (this.#erased.table.definition.primaryKey.some((field) => fields.has(field))) return isKeyText(text);
-    return text.length >= (/\p{L}/u.test(text) ? LENGTH_MIN : NUMBER_LENGTH_MIN);
+    return isLongEnough(text);
   }
+}
+
+/** The distinctive texts that data had before they were scrubbed, and no longer have. */
+export function lostTexts(before: unknown, after: unknown): readonly string[] {
+  const kept = new Set(textsIn(after));
+  return [...textsIn(before)].filter((text) => !kept.has(text) && isLongEnough(text));
+}
+
+function isLongEnough(text: string): boolean {
+  return text.length >= (/\p{L}/u.test(text) ? LENGTH_MIN : NUMBER_LENGTH_MIN);
 }
 
 /** True if the key of a row can be recognised in other data. Numbers are often the keys of several tables. */

@@ -90,4 +90,42 @@ describe('stored timers', () => {
     expect(textsOf(store)).toEqual(['2 gone', '5000 gone']);
     store.check();
   });
+
+  it('lose a declared personal field in their keys and errors', async () => {
+    const Reminded = event(events.Reminded, { personal: { table: 'people', key: () => 'p', fields: { text: '' } } });
+    const text = 'Mill Lane 44';
+    const failing = () => {
+      throw new Error(`no zone for ${text.slice(0, 6)}`);
+    };
+    const store = createStore({ tables, events: { Reminded }, repeats: { failing }, timers: 'manual', onError() {} });
+    store.transact((tx) => {
+      tx.people.insert({ id: 'p', email: '' });
+      schedule(tx, 'Reminded', { text }, { at: 1, key: `fired ${text}` });
+      for (const key of ['a', `b ${text}`]) schedule(tx, 'Reminded', { text }, { at: 1, key, repeat: 'failing' });
+    });
+    await store.fireTimers();
+    await store.erase({ table: 'people', key: 'p' });
+    expect(listTimers(store.now())).toMatchObject([{ key: 'a', parked: { error: 'erased' } }, { key: 'b erased' }]);
+    const history = Array.from({ length: store.head }, (_, i) => [store.batch(i + 1), listTimers(store.asOf(i))]);
+    expect(JSON.stringify(history)).not.toContain('Mill');
+    store.check();
+  });
+
+  it('need `events` for an erasure, and are not taken for a new type with the name of a dropped one', async () => {
+    const options = { tables, log: new MemoryMedium().plan(), timers: 'manual', onError() {} } as const;
+    const first = await openStore({ ...options, events });
+    await first.transact((tx) => {
+      const { email } = tx.people.insert({ id: 'p', email: 'ada@example.org' });
+      schedule(tx, 'Reminded', { text: email }, { at: 1 });
+    });
+    const withoutEvents = createStore({ tables, snapshot: await readSnapshot(await first.snapshot().toBytes()) });
+    await expect(withoutEvents.erase({ table: 'people', key: 'p' })).rejects.toThrow(/defines their `events`$/);
+    await first.close();
+    const dropping = await openStore({ ...options, events: { Other: t.strict({}) }, drop: ['Reminded'] });
+    await dropping.transact((tx) => tx.emit('Other', {}));
+    await dropping.close();
+    await using last = await openStore({ ...options, events });
+    expect(await last.fireTimers()).toEqual({ fired: 0, parked: 1 });
+    expect(JSON.stringify(listTimers(last.now()))).not.toMatch(/#memoir|ada@|define it/);
+  });
 });

@@ -164,4 +164,32 @@ describe('timers in a log', () => {
     await vi.advanceTimersByTimeAsync(3000);
     expect(textsOf(standby)).toEqual(['a']);
   });
+
+  it.each([false, true])('keep their pace and their time through a jump of the clock (writes: %s)', (writes) => {
+    useFakeTimers();
+    const { definitions, errors } = reminders();
+    let jump = 0;
+    const store = createStore({ ...definitions, clock: () => Date.now() + jump });
+    store.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: tx.at + 100, repeat: 100 }));
+    jump = DAY;
+    vi.advanceTimersByTime(1050);
+    expect(store.lastBatch()!.at).toBeLessThanOrEqual(Date.now());
+    if (writes) store.transact(() => undefined, { evenEmpty: true });
+    jump = 0;
+    vi.advanceTimersByTime(1000);
+    expect(textsOf(store)).toHaveLength(20);
+    expect(errors.filter(({ reason }) => reason === 'ClockJumped')).toHaveLength(1);
+  });
+
+  it.each(['transact', 'transactAsync'] as const)('can be cancelled in %s, however long their error', async (how) => {
+    const failing = () => {
+      throw new Error('x'.repeat(1000));
+    };
+    const store = createStore({ ...reminders().manual, repeats: { failing }, batchBytesMax: 1000 });
+    store.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1, key: 'a', repeat: 'failing' }));
+    await store.fireTimers();
+    if (how === 'transact') store.transact((tx) => unschedule(tx, 'a'));
+    else await store.transactAsync((tx) => Promise.resolve(unschedule(tx, 'a')));
+    expect(listTimers(store.now())).toEqual([]);
+  });
 });

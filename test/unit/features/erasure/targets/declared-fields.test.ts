@@ -96,6 +96,7 @@ describe('fields that are declared as personal', () => {
       '"cents":4711',
       '"cents":4711',
     ]);
+    expect(store.effects.parked().map(({ parked }) => parked?.error)).toEqual(['erased', 'down', 'down']);
     store.close();
   });
 });
