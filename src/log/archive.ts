@@ -60,8 +60,10 @@ export interface ArchivedStream {
 export interface ScannedStream extends ArchivedStream {
   /** The newest batch that was searched. */
   readonly to: number;
-  /** The `version` of the archive at that time. */
+  /** The `version` of the retained log at that time. */
   readonly version: number;
+  /** An estimate of its memory. Its batches have only its events. */
+  readonly bytes: number;
 }
 
 /** The batches and older snapshots in a log outside the process, converted to the current schema when they are read. */
@@ -86,8 +88,8 @@ export interface Archive {
   batchesOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined>;
   /** Undefined unless `isSync`. */
   stream(name: string): ArchivedStream | undefined;
-  /** Loads the events of a stream, by index if the log has one. */
-  scanStream(name: string, pacer: Pacer): Steps<ScannedStream>;
+  /** Loads the events of a stream. @param onGrowth gets their size so far; may throw */
+  scanStream(name: string, pacer: Pacer, onGrowth?: (bytes: number) => void): Steps<ScannedStream>;
   /** The offsets of the snapshots. */
   snapshots(pacer: Pacer): Steps<readonly number[]>;
   /** The bytes of a snapshot, with a verified checksum. @throws `OffsetInvalid`, `Damaged`, `FormatUnknown` */

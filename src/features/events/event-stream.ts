@@ -83,7 +83,7 @@ export class LoggedStream {
     const { found, onMissing } = this.#scan ?? {};
     // Later batches can have left the memory since, but this stream may have no events in them.
     const isComplete =
-      found?.version === archive.version &&
+      found?.version === this.#log.version &&
       (found.to >= memory.floor - 1 || found.atOrAfter(this.#firstInMemory - 1, Infinity) !== undefined);
     if (!isComplete) onMissing?.();
     return isComplete ? found : undefined;
@@ -106,7 +106,10 @@ export class LoggedStream {
     const fields = { stream: name, requested: position, floor, head };
     const event = `event ${position} of the stream ${show(name)}`;
     if (archived === undefined && log.retainedFrom < log.floor) {
-      const advice = 'this log cannot be read synchronously. Use `transactAsync` or `streamAsync`';
+      const advice =
+        this.#scan?.found === undefined
+          ? 'this log cannot be read synchronously. Use `transactAsync` or `streamAsync`'
+          : 'an erasure or a restore has outdated the loaded events. Call `streamAsync` again';
       throw new MemoirError('OffsetCompacted', `${event} is not in memory, and ${advice}`, {
         ...fields,
         reason: 'AsyncReadNeeded',

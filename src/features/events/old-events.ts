@@ -1,7 +1,6 @@
 // A synchronous transaction cannot wait for a shared log. Its caller can run it, load the events that it has missed,
 // and run it again.
 
-import { sizeOf } from '../../codecs/values/plain-data.js';
 import type { ScannedStream } from '../../log/archive.js';
 import type { Abort } from '../../platform/abort.js';
 import type { Pacer } from '../../platform/pacer.js';
@@ -16,12 +15,13 @@ export const OLD_EVENTS = Symbol.for('memoir.oldEvents');
 
 /** The events outside the memory that were loaded for the runs of one transaction. */
 export interface OldEvents {
-  /** An estimate of their memory. */
-  readonly bytes: number;
   /** Lets a run read them. It adds to `missing` each stream of which it needs more, and must then not be committed. */
   provide(tx: object, missing: Set<string>): void;
-  /** @throws (rejects) `WaitAborted`, `LineageChanged`, and the errors of the log */
-  load(stream: string, signal: Abort): Promise<void>;
+  /**
+   * @param onSize gets an estimate of the memory of all loaded events while it grows, and can throw to end the load
+   * @throws (rejects) `WaitAborted`, `LineageChanged`, and the errors of the log
+   */
+  load(stream: string, signal: Abort, onSize: (bytes: number) => void): Promise<void>;
   release(): void;
 }
 
@@ -32,9 +32,9 @@ export function oldEventsOf(parts: EventParts): OldEvents | undefined {
 }
 
 class LoadedStreams implements OldEvents {
-  bytes = 0;
+  #bytes = 0;
   readonly #parts: EventParts;
-  readonly #streams = new Map<string, { readonly found: ScannedStream; readonly bytes: number }>();
+  readonly #streams = new Map<string, ScannedStream>();
   /** Of the log from which they were loaded. */
   #version: number;
   #unpin: (() => void) | undefined;
@@ -47,23 +47,23 @@ class LoadedStreams implements OldEvents {
   provide(tx: object, missing: Set<string>): void {
     this.#dropIfOutdated();
     eventsOf(PublicTransaction.openOf(tx as PublicTransaction)).scanOf = (name) => ({
-      found: this.#streams.get(name)?.found,
+      found: this.#streams.get(name),
       onMissing: () => void missing.add(name),
     });
   }
 
-  load(stream: string, signal: Abort): Promise<void> {
-    return new SlicedRead(this.#parts, signal).run((pacer) => this.#load(stream, pacer));
+  load(stream: string, signal: Abort, onSize: (bytes: number) => void): Promise<void> {
+    return new SlicedRead(this.#parts, signal).run((pacer) => this.#load(stream, pacer, onSize));
   }
 
   release(): void {
     this.#streams.clear();
-    this.bytes = 0;
+    this.#bytes = 0;
     this.#unpin?.();
     this.#unpin = undefined;
   }
 
-  *#load(name: string, pacer: Pacer): Steps<void> {
+  *#load(name: string, pacer: Pacer, onSize: (bytes: number) => void): Steps<void> {
     const { retained, retention } = this.#parts;
     this.#dropIfOutdated();
     const earlier = this.#streams.get(name);
@@ -72,10 +72,11 @@ class LoadedStreams implements OldEvents {
       const next = retained.head + 1;
       this.#unpin ??= retention.pinBatches('a command that loads events', () => next);
     }
-    const found = yield* retained.archive!.scanStream(name, pacer);
-    const bytes = yield* bytesOf(found, pacer);
-    this.#streams.set(name, { found, bytes });
-    this.bytes += bytes - (earlier?.bytes ?? 0);
+    const others = this.#bytes - (earlier?.bytes ?? 0);
+    const found = yield* retained.archive!.scanStream(name, pacer, (bytes) => onSize(others + bytes));
+    this.#streams.set(name, found);
+    this.#bytes = others + found.bytes;
+    onSize(this.#bytes);
   }
 
   /** No event outlives an erasure or a restore. */
@@ -84,18 +85,4 @@ class LoadedStreams implements OldEvents {
     if (version !== this.#version) this.release();
     this.#version = version;
   }
-}
-
-/** An event keeps its whole batch in memory. */
-function* bytesOf(stream: ScannedStream, pacer: Pacer): Steps<number> {
-  let bytes = 0;
-  let countedOffset = 0;
-  let event = stream.atOrAfter(1, Infinity);
-  while (event !== undefined) {
-    if (event.offset > countedOffset) bytes += sizeOf(event.batch);
-    countedOffset = event.offset;
-    if (pacer.isDue()) yield pacer.pause();
-    event = stream.atOrAfter(event.position + 1, Infinity);
-  }
-  return bytes;
 }

@@ -232,8 +232,8 @@ export class LogArchive implements Archive, StoredBatches {
     return new IndexedStream({ name, offsetsOf, batch, state: () => `${this.version} ${this.floor + log.floor}` });
   }
 
-  scanStream(name: string, pacer: Pacer): Steps<ScannedStream> {
-    return this.#scanned.scan(name, this.version, pacer);
+  scanStream(name: string, pacer: Pacer, onGrowth?: (bytes: number) => void): Steps<ScannedStream> {
+    return this.#scanned.scan(name, pacer, onGrowth);
   }
 
   *snapshots(pacer: Pacer): Steps<readonly number[]> {

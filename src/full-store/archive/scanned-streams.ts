@@ -1,5 +1,7 @@
+import { sizeOf } from '../../codecs/values/plain-data.js';
 import { streamIndexOf } from '../../features/events/stream-index.js';
-import { eventsIn, offsetsIn, type FoundBatches, type FoundEvent, type ScannedStream } from '../../log/archive.js';
+import { offsetsIn, type FoundBatches, type FoundEvent, type ScannedStream } from '../../log/archive.js';
+import type { AnyBatch } from '../../log/batch.js';
 import type { KeySearch } from '../../log/indexed-log.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
 import { binarySearch } from '../../platform/binary-search.js';
@@ -8,11 +10,11 @@ import type { Steps } from '../../platform/steps.js';
 import type { FullParts } from '../full-parts.js';
 import { groupOf, streamKey } from './index-keys.js';
 
-/**
- * The batches that were found stay in memory, so that the next search for their stream reads only newer ones. They have
- * at most this many events and changes.
- */
-const CACHED_ITEMS_MAX = 100_000;
+/** Streams stay in memory up to this size, so that the next load of one reads only its newer events. */
+const CACHED_BYTES_MAX = 2 ** 25;
+
+/** The memory of an event beside its values, and of a stream beside its events. */
+const OVERHEAD_BYTES = 300;
 
 /** Returns undefined if the log has no index. */
 type Find = (search: KeySearch, pacer: Pacer) => Steps<FoundBatches | undefined>;
@@ -23,7 +25,7 @@ export class ScannedStreams {
   readonly #find: Find;
   /** The one that was used last comes last. */
   readonly #cached = new Map<string, EventList>();
-  #items = 0;
+  #bytes = 0;
 
   constructor(parts: FullParts, find: Find) {
     this.#parts = parts;
@@ -31,12 +33,13 @@ export class ScannedStreams {
   }
 
   /** Includes the events in memory, so that the result stays complete when they leave it. */
-  *scan(name: string, version: number, pacer: Pacer): Steps<ScannedStream> {
-    const { retained, metadata } = this.#parts;
-    const { retainedFrom, head, memory } = retained;
+  *scan(name: string, pacer: Pacer, onGrowth?: (bytes: number) => void): Steps<ScannedStream> {
+    const { retained, metadata, erasures } = this.#parts;
+    const { retainedFrom, head, memory, version } = retained;
     const cached = this.#cached.get(name);
     const known = cached?.version === version ? cached : undefined;
     const found = known?.found.filter(({ offset }) => offset >= retainedFrom) ?? [];
+    let bytes = found.reduce((sum, event) => sum + event.bytes, OVERHEAD_BYTES + sizeOf(name));
     const next = (known?.found.at(-1)?.position ?? 0) + 1;
     const newer = offsetsInMemory(memory, name, next);
     const range = { from: Math.max(retainedFrom, (known?.to ?? 0) + 1), to: memory.floor - 1 };
@@ -45,31 +48,53 @@ export class ScannedStreams {
     const older = hasOlder ? yield* this.#find({ ...range, keysIn: () => wanted }, pacer) : { offsets: [] };
     const batches = retained.reader(pacer, older?.reader);
     for (const offsets of [older?.offsets ?? offsetsIn(range), newer]) {
-      for (const offset of offsets) for (const event of eventsIn(yield* batches.at(offset), name)) found.push(event);
+      for (const offset of offsets) {
+        // A running erasure needs the whole batch to tell what it erases.
+        for (const event of takeEvents(erasures.scrubbed(yield* batches.at(offset)), name)) {
+          found.push(event);
+          bytes += event.bytes;
+        }
+        onGrowth?.(bytes);
+      }
     }
-    return this.#remember(name, new EventList(found, head, version));
+    return this.#remember(name, new EventList(found, head, version, bytes));
   }
 
   clear(): void {
     this.#cached.clear();
-    this.#items = 0;
+    this.#bytes = 0;
   }
 
   #remember(name: string, list: EventList): EventList {
     this.#drop(name);
+    if (list.bytes > CACHED_BYTES_MAX) return list;
     this.#cached.set(name, list);
-    this.#items += list.items;
+    this.#bytes += list.bytes;
     for (const oldest of this.#cached.keys()) {
-      if (this.#items <= CACHED_ITEMS_MAX) break;
+      if (this.#bytes <= CACHED_BYTES_MAX) break;
       this.#drop(oldest);
     }
     return list;
   }
 
   #drop(name: string): void {
-    this.#items -= this.#cached.get(name)?.items ?? 0;
+    this.#bytes -= this.#cached.get(name)?.bytes ?? 0;
     this.#cached.delete(name);
   }
+}
+
+interface SizedEvent extends FoundEvent {
+  readonly bytes: number;
+}
+
+/** The events of a stream in a batch, which do not keep its rows and other events in memory. */
+function takeEvents({ offset, at, id, meta, events: all }: AnyBatch, name: string): readonly SizedEvent[] {
+  const events = all.filter(({ stream }) => stream === name);
+  const batch = { offset, at, id, meta, events, changes: [] };
+  return events.map((event, indexInBatch) => {
+    const bytes = OVERHEAD_BYTES + sizeOf(event) + (indexInBatch === 0 ? sizeOf([id, meta]) : 0);
+    return { position: event.position!, offset, indexInBatch, batch, bytes };
+  });
 }
 
 /** The keys of the events between two positions. */
@@ -88,17 +113,12 @@ function offsetsInMemory(memory: MemoryLog, stream: string, first: number): Read
 }
 
 class EventList implements ScannedStream {
-  /** The events and changes of its batches, and one for itself. */
-  readonly items: number;
-
   constructor(
-    readonly found: readonly FoundEvent[],
+    readonly found: readonly SizedEvent[],
     readonly to: number,
     readonly version: number,
-  ) {
-    const batches = [...new Set(found.map(({ batch }) => batch))];
-    this.items = batches.reduce((sum, { events, changes }) => sum + events.length + changes.length, 1);
-  }
+    readonly bytes: number,
+  ) {}
 
   atOrAfter(position: number, last: number): FoundEvent | undefined {
     const found = this.found[this.#countBefore(position)];

@@ -1,3 +1,4 @@
+import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { BlockStore } from './block-store.js';
 import { decodeBlock, type Block } from './block.js';
@@ -42,4 +43,9 @@ export function lostBlockError({ index, head }: Block): MemoirError {
 /** @param head the newest offset that was known before the log got the lineage of the block */
 export function renewedError(head: number, block: Block): MemoirError {
   return rewoundError(`the log was at offset ${head}, and is at ${block.head} with a new lineage`, head);
+}
+
+/** For a block that is reported as removed although the log has older ones. */
+export function missingBlockError(cause: unknown): MemoirError {
+  return new MemoirError('Damaged', `the log has a gap: ${messageOf(cause)}`, { cause });
 }

@@ -4,7 +4,7 @@ import { platform } from '../../platform/platform.js';
 import type { LogEntry, ReadableLog, WrittenSchema } from '../byte-log.js';
 import type { AsyncIndex, Indexer } from '../indexed-log.js';
 import { isCompacted } from '../position.js';
-import { follows, isLost, lostBlockError, readBlock, rewoundError } from './block-chain.js';
+import { follows, isLost, lostBlockError, missingBlockError, readBlock, rewoundError } from './block-chain.js';
 import { LogIndexes } from './block-indexes/log-indexes.js';
 import { BlockLocator } from './block-locator.js';
 import type { BlockStore } from './block-store.js';
@@ -176,7 +176,11 @@ export class BlockReader implements ReadableLog {
       if (!isCompacted(error)) throw error;
       // Another process has removed blocks, but perhaps only some that the search has looked at.
       await this.findFloor();
-      if (this.#firstIndex === first) throw this.#compacted(next);
+      if (this.#firstIndex === first) {
+        // A node that lags behind can still list blocks that are gone.
+        if (!this.#store.isLinearizable) throw this.#compacted(next);
+        throw missingBlockError(error);
+      }
       yield* this.read(next, to);
     }
   }

@@ -4,9 +4,7 @@
 // - A run that has missed events is undone, even if its handler has caught the error. It runs again after their load.
 // - Until then, the later commands of its request do not start. Other requests do not wait.
 // - A load that fails is not an outcome: the client sends the command again.
-// - Loaded events count as the user's memory until the command has its outcome. Their size is not known before, so a
-//   user has one load at a time.
-
+// - Events count as the user's memory from their load until the command has its outcome. A user has one load at a time.
 import { MemoirError } from '../../entries/index.js';
 import { unlessAborted, type OldEvents, type Steps } from '../../entries/internal.js';
 import { ProblemError } from '../http/problems.js';
@@ -50,17 +48,14 @@ export class EventLoader {
 
   async #untilComplete(request: CommandRequest, events: OldEvents, start: () => Attempt): Promise<Executed> {
     const { context } = request;
-    const load = (stream: string) => this.#enqueue(context, () => this.#load(stream, events, context));
     let attempt = start();
     let charge: Charge | undefined;
 
+    const load = (stream: string) => this.#enqueue(context, () => this.#load(stream, events, context, charge!));
     function* loadAndRestart(): Steps<void> {
       charge ??= context.charge();
       while (attempt.missing.size > 0) {
-        for (const stream of attempt.missing) {
-          yield load(stream);
-          charge.resize(events.bytes);
-        }
+        for (const stream of attempt.missing) yield load(stream);
         context.check();
         attempt = start();
       }
@@ -95,11 +90,12 @@ export class EventLoader {
     return loaded;
   }
 
-  async #load(stream: string, events: OldEvents, context: RequestContext): Promise<void> {
+  async #load(stream: string, events: OldEvents, context: RequestContext, charge: Charge): Promise<void> {
     try {
-      await events.load(stream, context.signal);
+      await events.load(stream, context.signal, (bytes) => charge.resize(bytes));
     } catch (error) {
       context.check();
+      if (error instanceof ProblemError) throw error;
       const code = error instanceof MemoirError ? error.code : 'LogRefused';
       // The next run finds out what it needs of the restored store.
       if (code === 'LineageChanged') return;

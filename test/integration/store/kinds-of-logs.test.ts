@@ -12,7 +12,7 @@ import { decideOn, decider, effects, openStore, schedule, table } from '../../..
 import { fileLog } from '../../../src/entries/log-file.js';
 import { postgresLog } from '../../../src/entries/log-postgres.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
-import { PostgresServer } from '../../support/databases/postgres-server.js';
+import { PostgresServer, sql } from '../../support/databases/postgres-server.js';
 import { useSmallRuns } from '../../support/logs/small-runs.js';
 
 const cards = table(z.object({ id: z.string(), owner: z.string(), n: z.number() }), { primaryKey: 'id' });
@@ -155,4 +155,13 @@ describe.each(Object.entries(LOGS))('an old store in %s', (_, logOf) => {
     await (await open({ effects: [remind] })).effects.idle();
     expect(delivered).toHaveLength(1);
   });
+});
+
+it('reports blocks that were deleted from the middle of a log in PostgreSQL as damage', async () => {
+  const log = LOGS.PostgreSQL('gap');
+  await using store = await openStore({ tables, log, keep: { batches: 5 }, retain: 'all', onError: () => undefined });
+  for (let n = 1; n <= 30; n++) await store.transact((tx) => tx.cards.put({ id: 'busy', owner: '', n }));
+  await store.historyAsync('cards', 'busy');
+  await sql(server.url, "delete from memoir_blocks where log = 'gap' and index = 10");
+  await expect(store.historyAsync('cards', 'busy')).rejects.toMatchObject({ code: 'Damaged' });
 });

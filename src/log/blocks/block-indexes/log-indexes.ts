@@ -3,6 +3,7 @@ import type { Pacer } from '../../../platform/pacer.js';
 import { runSteps, settled, type Steps } from '../../../platform/steps.js';
 import type { AsyncIndex, FoundEntries, Indexer, KeySearch, KeySource } from '../../indexed-log.js';
 import { compactedError, isCompacted } from '../../position.js';
+import { missingBlockError } from '../block-chain.js';
 import type { BlockStore } from '../block-store.js';
 import { BlockIndex } from './block-index.js';
 import { foundEntries } from './found-entries.js';
@@ -113,7 +114,7 @@ export class LogIndexes implements AsyncIndex {
           unreadable.add(error.message);
         } else if (isCompacted(error)) {
           yield this.#log.findFloor();
-          if (this.#log.firstIndex === firstIndex) throw error;
+          if (this.#log.firstIndex === firstIndex) throw this.#store.isLinearizable ? missingBlockError(error) : error;
         } else if (!(error instanceof Replaced)) throw error;
       }
     }

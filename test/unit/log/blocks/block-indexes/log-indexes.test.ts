@@ -110,6 +110,30 @@ it('reads a stream whose events have several keys, and then only its new events'
   expect([await streamOf(store, 'long'), medium.errors]).toEqual([[...all, -1, -1], []]);
 });
 
+it('keeps the events of a stream in memory, whatever else their batches have, but not beyond a size', async () => {
+  const medium = new CountingMedium();
+  const store = await medium.store();
+  const text = 'x'.repeat(450_000);
+  for (let n = 0; n < 80; n++) {
+    await store.transact((tx) => {
+      tx.cards.put({ id: 'large', owner: text, n });
+      tx.emit('Paid', { n }, { stream: 'small' });
+    });
+    await store.transact((tx) => tx.emit('Paid', { n }, { stream: 'large' }), { meta: { text } });
+  }
+  for (const name of ['small', 'large']) await streamOf(store, name);
+  for (let index = 10; index < 20; index++) medium.blocks.get(index)!.fill(0);
+  expect(await streamOf(store, 'small')).toHaveLength(80);
+  await expect(streamOf(store, 'large')).rejects.toMatchObject({ code: 'Damaged' });
+});
+
+it('says that a stream has to be loaded again after an erasure', async () => {
+  const { store } = await filled();
+  const stream = await store.streamAsync('busy');
+  await store.erase({ table: 'cards', key: 'rare' }, { fields: { owner: 'gone' } });
+  expect(() => stream.read()).toThrow('Call `streamAsync` again');
+});
+
 it('indexes a log that has no index in the background, unless the store is read-only', async () => {
   const { medium, store } = await filled();
   await store.close();
