@@ -5,7 +5,7 @@ import { inspector, serveInspector, type InspectorHandler, type SqlRunner } from
 
 import { failureOf } from '../error-report.js';
 import { isMemoirError } from '../failure.js';
-import { storedSchema } from '../data/schema.js';
+import { storedSchema } from '../data/stored-schema.js';
 import type { Contents, StoredLog } from '../data/stored-log.js';
 import { Source, type SourceOptions } from '../data/source.js';
 import type { Terminal } from '../output/terminal.js';

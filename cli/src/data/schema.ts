@@ -1,6 +1,4 @@
-import { describeSchema, storedDefinitions, type ByteCodec } from 'memoir';
-
-import type { StoredSchemaText } from './stored-log.js';
+import type { ByteCodec } from 'memoir';
 
 /** The structure of stored values; docs/format.md describes each kind. */
 export type Shape = Parameters<ByteCodec['coder']>[0];
@@ -30,25 +28,6 @@ export interface StoreSchema {
 export function parseSchema(text: string): StoreSchema {
   const data = JSON.parse(text) as readonly TableSchema[] | StoreSchema;
   return 'tables' in data ? data : { tables: data, events: [] };
-}
-
-/** One schema for a whole log. If none fits it, because the key of a table has changed, it is the newest one. */
-export function storedSchema(schemas: readonly StoredSchemaText[]): StoreSchema {
-  if (schemas.length === 0) return { tables: [], events: [] };
-  try {
-    return withTimers(parseSchema(describeSchema(storedDefinitions(schemas))), schemas);
-  } catch {
-    return parseSchema(schemas.at(-1)!.schema!);
-  }
-}
-
-/** Adds the table of timers if the log has it, since no definitions do. */
-function withTimers(defined: StoreSchema, schemas: readonly StoredSchemaText[]): StoreSchema {
-  const isTimers = ({ name }: TableSchema): boolean => name === 'memoir.timers';
-  const timers = schemas.flatMap(({ schema }) => parseSchema(schema!).tables).findLast(isTimers);
-  return timers === undefined || defined.tables.some(isTimers)
-    ? defined
-    : { ...defined, tables: [...defined.tables, timers] };
 }
 
 /** The fields of a row. Those of a union are the optional fields of all its forms, with the shapes of all. */

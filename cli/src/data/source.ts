@@ -15,7 +15,8 @@ import type { Contents, ReadablePlan, StoredLog } from './stored-log.js';
 import { withHistory } from './log-with-history.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { offsetAtTime } from './offset-at-time.js';
-import { parseSchema, storedSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
+import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
+import { storedSchema } from './stored-schema.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { timeOf } from '../options/time.js';
 

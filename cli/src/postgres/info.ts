@@ -1,4 +1,4 @@
-import { storedSchema } from '../data/schema.js';
+import { storedSchema } from '../data/stored-schema.js';
 import { formatBytes } from '../output/byte-size.js';
 import { countOf, schemaJson, schemaLines } from '../output/log-facts.js';
 import { printable, type Terminal } from '../output/terminal.js';
