@@ -44,6 +44,9 @@ export async function startNeighbours(tickets: number, heapMb: number) {
   };
 }
 
+/** With fewer, one pause of the machine decides the median. */
+const SAMPLES_MIN = 7;
+
 class QuietUser {
   #writes = 0;
 
@@ -58,7 +61,7 @@ class QuietUser {
       const stream = await send(this.port, agent, 'quiet', { path: '/sync', body: { subscriptions: [QUIET_QUERY] } });
       const updates = stream.setEncoding('utf8')[Symbol.asyncIterator]();
       do await this.#work(agent, updates, waits);
-      while (!state.hasEnded);
+      while (!state.hasEnded || waits.command.length < SAMPLES_MIN);
       await Promise.all([end, ended]);
       return waits;
     } finally {

@@ -1,7 +1,7 @@
 // Loads and uses memoir within requests, and prints those whose contexts are still in memory while the stores are open.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
+import { setTimeout } from 'node:timers/promises';
 
 import * as t from 'io-ts';
 
@@ -46,9 +46,11 @@ async function useStores() {
 }
 
 const stores = await useStores();
-for (let round = 0; round < 5; round++) {
-  await setImmediate();
+const retained = () => contexts.flatMap((one) => one.deref()?.name ?? []);
+// Work that the last request has started may still be under way. The timers above would hold a context for longer.
+for (let round = 0; round < 100 && retained().length > 0; round++) {
+  await setTimeout(50);
   gc!();
 }
-console.log(JSON.stringify({ seen: [...seen], retained: contexts.flatMap((one) => one.deref()?.name ?? []) }));
+console.log(JSON.stringify({ seen: [...seen], retained: retained() }));
 for (const store of stores) await store.close();
