@@ -38,10 +38,10 @@ export class ExpiringTable {
   }
 
   /**
-   * The slots of rows that are due at a time, in the order of their times and primary keys; not all if there are many.
+   * The slots of rows that are due at a time, in the order of their times and primary keys.
    *
    * @param skipped the number of due rows to leave out, from the first one on
-   * @param limit the most slots to return, up to the default
+   * @param limit the most slots to return
    */
   due(tables: TableStates, time: number, skipped: number, limit = refs.length): readonly number[] {
     const index = this.#indexIn(tables);
@@ -51,8 +51,13 @@ export class ExpiringTable {
     tree.seek(FULL_RANGE.low, from);
     tree.seek(endOf(index, time), end);
     for (let i = 0; i < skipped; i++) tree.next(from);
-    const taken = tree.leaves.take(from, end, refs, limit);
-    return Array.from(refs.subarray(0, taken), (ref) => index.slotOf(ref));
+    const slots: number[] = [];
+    while (slots.length < limit) {
+      const taken = tree.leaves.take(from, end, refs, Math.min(refs.length, limit - slots.length));
+      if (taken === 0) break;
+      for (const ref of refs.subarray(0, taken)) slots.push(index.slotOf(ref));
+    }
+    return slots;
   }
 
   #indexIn(tables: TableStates): TableIndex {

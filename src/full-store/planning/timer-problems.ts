@@ -1,5 +1,5 @@
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
-import { storedEvent } from '../../features/events/stored-event.js';
+import { eventOfTimer } from '../../features/timers/fire-timer.js';
 import { nextTimeOf } from '../../features/timers/next-time.js';
 import type { TimerParts } from '../../features/timers/timers-feature.js';
 import { messageOf } from '../../platform/error-message.js';
@@ -15,7 +15,7 @@ export async function timerProblems({ timerQueue, settings }: TimerParts, proble
   const byCause = new Map<string, { readonly firstKey: string; count: number }>();
   await forEachInSlices(timerQueue.due(Infinity, Infinity), (row) => {
     try {
-      storedEvent(settings.events, { ...row, stream: row.stream, position: undefined });
+      eventOfTimer(row, settings.events);
       nextTimeOf(row, Math.max(now, row.at), settings.repeats);
     } catch (error) {
       const cause = messageOf(error);
