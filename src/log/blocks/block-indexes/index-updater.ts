@@ -1,3 +1,4 @@
+import { detached } from '../../../platform/async-context.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
 import { continues, LogMoved, type Block } from '../block.js';
@@ -36,7 +37,7 @@ export class IndexUpdater {
 
   #request(): void {
     this.#isDue = true;
-    if (!this.#isRunning) void this.#run();
+    if (!this.#isRunning) void detached(() => this.#run());
   }
 
   async #run(): Promise<void> {
