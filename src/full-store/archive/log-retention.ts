@@ -1,3 +1,4 @@
+import { asChunks } from '../../codecs/bytes/byte-arrays.js';
 import { SNAPSHOTS_KEPT } from '../../features/snapshots/newest-snapshot.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import { DEFAULT_KEEP, type Keep } from '../../log/retention-options.js';
@@ -156,7 +157,7 @@ export class LogRetention {
     const isOver = (): boolean => !parts.streams.isOpen || archive.version !== version;
     const save = (offset: number, bytes: Uint8Array): Promise<void> =>
       alone(async () => {
-        if (!isOver()) await log.shelf.save(offset, once(bytes));
+        if (!isOver()) await log.shelf.save(offset, asChunks(bytes));
       });
     try {
       if (!isOver())
@@ -166,10 +167,6 @@ export class LogRetention {
     }
     this.#isBuilding = false;
   }
-}
-
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield await Promise.resolve(bytes);
 }
 
 /** Tells a store with event streams that are not state, once, that its log has a limit that it has not chosen. */

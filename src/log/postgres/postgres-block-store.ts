@@ -11,7 +11,7 @@ import { PostgresClient, type PostgresCall } from './postgres-client.js';
 import { readCopyRules, type CopyRules } from './postgres-copies.js';
 import { isStandby, isTransient, postgresError } from './postgres-errors.js';
 import type { PostgresOptions } from './postgres-options.js';
-import { beginExclusive, digestOf, openTables, readDurability } from './postgres-tables.js';
+import { beginExclusive, channelOf, digestOf, openTables, readDurability } from './postgres-tables.js';
 
 /** PostgreSQL takes 1 GB, but a block must also cross a slow link within the time limit. */
 export const BYTES_MAX = 2 ** 23;
@@ -59,7 +59,7 @@ export class PostgresBlockStore implements BlockStore {
       const durability = await readDurability(client);
       const tables = await openTables(client, options.schema);
       const { name } = options;
-      const place = { ...tables, name, channel: `memoir_${digestOf(tables.blocks, name)}`, sender: platform.lineage() };
+      const place = { ...tables, name, channel: channelOf(tables, name), sender: platform.lineage() };
       const copies = await readCopyRules(client, options.isCopy);
       client.waitsForPrimary = true;
       return new PostgresBlockStore(client, place, durability, copies);

@@ -34,11 +34,21 @@ export async function beginExclusive(query: Query, digest: string): Promise<void
     select pg_advisory_xact_lock(${BigInt(`0x${digest}`) >> 1n})`);
 }
 
+export function tablesIn(schema: string): LogTables {
+  const quoted = pg.escapeIdentifier(schema);
+  return { blocks: `${quoted}.memoir_blocks`, values: `${quoted}.memoir_values` };
+}
+
+/** The channel on which the appends to a log are announced. */
+export function channelOf({ blocks }: LogTables, name: string): string {
+  return `memoir_${digestOf(blocks, name)}`;
+}
+
 /** Finds the tables, and creates them if they are missing. */
 export async function openTables(client: PostgresClient, given: string | undefined): Promise<LogTables> {
   const schema = given ?? (await defaultSchema(client));
   const quoted = pg.escapeIdentifier(schema);
-  const tables = { blocks: `${quoted}.memoir_blocks`, values: `${quoted}.memoir_values` };
+  const tables = tablesIn(schema);
   await client.run(async (query) => {
     const [[hasSchema, hasTables]] = (await query(
       'select to_regnamespace($1) is not null, to_regclass($2) is not null and to_regclass($3) is not null',

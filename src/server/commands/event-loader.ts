@@ -5,6 +5,7 @@
 // - Until then, the later commands of its request do not start. Other requests do not wait.
 // - A load that fails is not an outcome: the client sends the command again.
 // - Events count as the user's memory from their load until the command has its outcome. A user has one load at a time.
+
 import { MemoirError } from '../../entries/index.js';
 import { unlessAborted, type OldEvents, type Steps } from '../../entries/internal.js';
 import { ProblemError } from '../http/problems.js';

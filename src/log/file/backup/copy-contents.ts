@@ -1,4 +1,5 @@
 import { avro } from '../../../codecs/avro/avro-codec.js';
+import { asChunks } from '../../../codecs/bytes/byte-arrays.js';
 import { MemoirError } from '../../../platform/errors.js';
 import type { ByteLog, ConsumerPosition, LogEntry, ReadableLog, WrittenSchema } from '../../byte-log.js';
 import { batchFormat } from '../../format/batch-schema.js';
@@ -83,8 +84,4 @@ function checkSize({ offset, body }: LogEntry, { caps }: ByteLog): void {
     `batch ${offset} has ${body.length} bytes, and the new log takes at most ${caps.bodyBytesMax}: ` +
     'compact the history up to this batch, or move a snapshot instead';
   throw new MemoirError('LogRefused', message, { offset, limit: caps.bodyBytesMax, actual: body.length });
-}
-
-async function* asChunks(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield await Promise.resolve(bytes);
 }

@@ -1,5 +1,6 @@
+import { tablesIn } from '../postgres-tables.js';
 import { withConnection } from './single-connection.js';
-import { placeOf, type LogName } from './transaction-store.js';
+import type { LogName } from './transaction-store.js';
 
 /** The logs of a database. */
 export interface FoundLogs {
@@ -32,7 +33,7 @@ export function findLogs(connectionString: string): Promise<FoundLogs> {
     const logs: LogName[] = [];
     for (const [schema] of schemas) {
       if (forbidden.includes(schema)) continue;
-      const { blocks } = placeOf({ schema, name: '' });
+      const { blocks } = tablesIn(schema);
       // One step in the index for each log, where `distinct` would read all blocks.
       const names = await query(`with recursive logs (name) as (
           select min(log) from ${blocks}

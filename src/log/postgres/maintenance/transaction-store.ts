@@ -1,12 +1,10 @@
-import pg from 'pg';
-
 import { MemoirError } from '../../../platform/errors.js';
 import { isCompacted } from '../../position.js';
 import type { BlockStore } from '../../blocks/block-store.js';
 import { LogStatements, type LogPlace } from '../log-statements.js';
 import { BYTES_MAX } from '../postgres-block-store.js';
 import type { Query } from '../postgres-client.js';
-import { digestOf } from '../postgres-tables.js';
+import { channelOf, tablesIn } from '../postgres-tables.js';
 
 /** Identifies a log within a database. */
 export interface LogName {
@@ -15,9 +13,8 @@ export interface LogName {
 }
 
 export function placeOf({ schema, name }: LogName): LogPlace {
-  const quoted = pg.escapeIdentifier(schema);
-  const blocks = `${quoted}.memoir_blocks`;
-  return { blocks, values: `${quoted}.memoir_values`, name, channel: `memoir_${digestOf(blocks, name)}`, sender: '' };
+  const tables = tablesIn(schema);
+  return { ...tables, name, channel: channelOf(tables, name), sender: '' };
 }
 
 /** A log within one transaction of PostgreSQL, in which no other process changes it. */
