@@ -4,8 +4,32 @@ import type { Target } from './layout/layout.js';
 import type { Trace } from './settings.js';
 import type { Made } from './stored-state.js';
 
+type Match = (made: Made, wanted: Made) => boolean;
+
 export function originOf({ name, source, aliases }: Pick<Target, 'name' | 'source' | 'aliases'>, trace?: Trace): Made {
   return { name, source, aliases, ids: trace?.ids, drops: trace?.drops };
+}
+
+/** Its id in the schema history. An id is the name, unless the history says otherwise. */
+export function idOf({ ids, source, name }: Made): string {
+  return ids?.[0] ?? source ?? name;
+}
+
+/** Gives each wanted table or column the one that has its values, or else the one that has its name. */
+export function pair<A extends Made>(before: readonly A[], wanted: readonly Made[], hasSameName: Match): Map<Made, A> {
+  const hasValues: Match = (made, one) => isFormer(made, one) && !isReplaced(made, one);
+  const isUnchanged: Match = (made, one) => hasSameName(made, one) && hasValues(made, one);
+  const pairs = new Map<Made, A>();
+  const free = new Set(before);
+  for (const matches of [isUnchanged, hasValues, hasSameName]) {
+    for (const one of wanted.filter((other) => !pairs.has(other))) {
+      const made = [...free].find((other) => other.isEvent === one.isEvent && matches(other, one));
+      if (made === undefined) continue;
+      pairs.set(one, made);
+      free.delete(made);
+    }
+  }
+  return pairs;
 }
 
 /** True if they are the same under two names. After a rollback, it is `made` that has the alias. */

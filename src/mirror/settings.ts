@@ -14,6 +14,7 @@ export type Source = ReadableStore<Tables, EventSchemas> & { sync?(): Promise<vo
 /** What the schema history of the store says of a name: see its `NameTrace`. */
 export interface Trace {
   readonly ids: readonly string[];
+  readonly isDropped: boolean;
   readonly drops: number;
   readonly changes: string;
 }
@@ -34,13 +35,15 @@ export interface MirrorSettings {
   readonly lastRestore: () => string | undefined;
   /** Undefined for a store without a schema history. */
   readonly trace: (target: Target, field?: string) => Trace | undefined;
+  /** The same by ids, for events that the release need not define. */
+  readonly traceEvent: (id: string, fieldId?: string) => Trace | undefined;
 }
 
 type AnyOptions = Readonly<MirrorOptions<Tables, EventSchemas>>;
 
 const SETUP = Symbol.for('memoir.setup');
 
-interface Setup extends Pick<MirrorSettings, 'onError' | 'whenErased' | 'lastRestore'> {
+interface Setup extends Pick<MirrorSettings, 'onError' | 'whenErased' | 'lastRestore' | 'traceEvent'> {
   readonly schema: CurrentSchema;
   trace(kind: 'tables' | 'events', name: string, field?: string): Trace | undefined;
 }
@@ -72,10 +75,23 @@ export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSetti
   const layout = layoutOf(tables, events, prefix);
   const mark = `memoir_mirror_${digestOfText(name)}`;
   const database = databaseOf(options, timeoutMs);
-  const { whenErased, lastRestore } = setup;
+  const { whenErased, lastRestore, traceEvent } = setup;
   const trace: MirrorSettings['trace'] = (target, field) =>
     setup.trace(target.isEvent ? 'events' : 'tables', target.source, field);
-  return { store: source, database, layout, name, mark, timeoutMs, onError, prefix, whenErased, lastRestore, trace };
+  return {
+    store: source,
+    database,
+    layout,
+    name,
+    mark,
+    timeoutMs,
+    onError,
+    prefix,
+    whenErased,
+    lastRestore,
+    trace,
+    traceEvent,
+  };
 }
 
 function chosen<A extends { readonly name: string }>(option: string, all: readonly A[], names: unknown = []): A[] {

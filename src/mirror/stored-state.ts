@@ -8,8 +8,10 @@ import { quote } from './layout/names.js';
 /** A column or table that the mirror has made: its names in the database and in the store. */
 export interface Made {
   readonly name: string;
-  /** Absent if it is no longer in use. */
+  /** Absent for a column that was emptied because it could not be dropped. */
   readonly source?: string;
+  /** Absent for a column. */
+  readonly isEvent?: boolean;
   readonly aliases?: readonly string[];
   /** From its trace, if the store has a schema history. */
   readonly ids?: readonly string[] | undefined;

@@ -3,25 +3,27 @@
 // Invariants:
 // - Only tables with the mirror's mark are changed.
 // - Tables are altered in place and never dropped, so users' views, indexes and grants stay.
-// - What is no longer mirrored has no values, because later erasures would not reach them.
+// - Events lose only values that the store has dropped. What is in the way gets another name: see leftovers.ts.
 
-import { MemoirError } from '../entries/index.js';
-import { platform, show } from '../entries/internal.js';
-import { attempt, type Database, type Relation, type Session } from './databases/database.js';
+import { platform } from '../entries/internal.js';
+import type { Database, Relation, Session } from './databases/database.js';
 import type { Column } from './layout/columns.js';
 import type { Target } from './layout/layout.js';
 import { quote, substitute } from './layout/names.js';
-import { hasDroppedValues, isFormer, isReplaced, originOf } from './origins.js';
+import { hasValues } from './leftovers.js';
+import { hasDroppedValues, isFormer, isReplaced, originOf, pair } from './origins.js';
 import type { MirrorSettings } from './settings.js';
 import { foreignTableError, markConstraint, type Made, type MadeTable } from './stored-state.js';
+
+type Rename = (from: string, to: string) => Promise<unknown>;
 
 export function columnDefinition(database: Database, { name, kind }: Column): string {
   return `${quote(name)} ${database.types[kind].sql}`;
 }
 
 export class TableChanges {
-  /** To report once the transaction has committed. */
-  readonly warnings: MemoirError[] = [];
+  /** The new names of the tables and columns that were in the way. */
+  readonly setAside = new Set<string>();
   readonly #session: Session;
   readonly #settings: MirrorSettings;
 
@@ -59,41 +61,39 @@ export class TableChanges {
     return tables;
   }
 
-  /** Returns the tables that the mirror has afterwards. */
+  /** Returns the tables that the mirror has afterwards, with the tables and columns that it does not use. */
   async apply(before: readonly MadeTable[]): Promise<MadeTable[]> {
     const { database, query } = this.#session;
-    const { targets } = this.#settings.layout;
-    const owned = new Map<string, MadeTable>();
-    for (const made of before) {
-      if ((await this.#inspect(made.name))?.hasMark === true) owned.set(database.fold(made.name), made);
+    const { layout, trace } = this.#settings;
+    const wanted = layout.targets.map((target) => ({
+      ...originOf(target, trace(target)),
+      isEvent: target.isEvent,
+      fields: [],
+    }));
+    const owned: MadeTable[] = [];
+    for (const made of [...before, ...this.#without(wanted, before)]) {
+      const found = await this.#inspect(made.name);
+      if (found?.hasMark === true) owned.push({ ...made, fields: this.#existing(made.fields, found) });
+      else if (found !== undefined && wanted.some((one) => this.#hasSameName(made, one)))
+        throw foreignTableError(this.#settings.name, made.name);
     }
-    const unused = new Set(this.#without([...owned.values()], targets));
+    const { pairs, unused } = await this.#rename(owned, wanted, (from, to) =>
+      query(`alter table ${database.table(from)} rename to ${quote(to)}`),
+    );
 
     const after: MadeTable[] = [];
-    for (const target of targets) {
-      const { name, isEvent } = target;
-      const origin = originOf(target, this.#settings.trace(target));
-      const found = await this.#inspect(name);
-      if (found?.hasMark === false) throw foreignTableError(this.#settings.name, name);
-      const made =
-        found === undefined ? await this.#renameOrCreate(target, origin, unused) : owned.get(database.fold(name));
-      if (made !== undefined && (made.isEvent !== isEvent || isReplaced(made, origin)))
-        await query(`delete from ${database.table(name)}`);
-      after.push({ ...origin, isEvent, fields: await this.#changeColumns(target, made?.fields ?? []) });
+    for (const [i, target] of layout.targets.entries()) {
+      const origin = wanted[i]!;
+      const made = pairs.get(origin);
+      if (made === undefined) await this.#create(target);
+      else if (isReplaced(made, origin)) await query(`delete from ${database.table(target.name)}`);
+      after.push({ ...origin, fields: await this.#changeColumns(target, made?.fields ?? []) });
     }
-    for (const { name } of unused) await query(`delete from ${database.table(name)}`);
     return [...after, ...unused];
   }
 
-  /** Returns the table that it has renamed, and takes it out of `unused`. */
-  async #renameOrCreate(target: Target, origin: Made, unused: Set<MadeTable>): Promise<MadeTable | undefined> {
+  async #create(target: Target): Promise<void> {
     const { database, query } = this.#session;
-    const former = [...unused].find((made) => made.isEvent === target.isEvent && isFormer(made, origin));
-    if (former !== undefined) {
-      await query(`alter table ${database.table(former.name)} rename to ${quote(target.name)}`);
-      unused.delete(former);
-      return former;
-    }
     const parts = [
       ...target.columns.map((column) => columnDefinition(database, column)),
       // PostgreSQL would name the index `users_pkey`, which another table may need.
@@ -101,77 +101,70 @@ export class TableChanges {
       markConstraint(this.#settings.mark),
     ];
     await query(`create table ${database.table(target.name)} (${parts.join(', ')})`);
-    return undefined;
   }
 
   async #changeColumns(target: Target, before: readonly Made[]): Promise<Made[]> {
     const { database, query } = this.#session;
     const table = database.table(target.name);
-    const types = new Map((await this.#inspect(target.name))!.columns);
-    const typeOf = ({ name }: Made): string | undefined => types.get(database.fold(name));
-    const unused = new Set(this.#without(before, target.fields).filter((made) => typeOf(made) !== undefined));
-
+    const rename: Rename = (from, to) => query(`alter table ${table} rename column ${quote(from)} to ${quote(to)}`);
     const fields = target.fields.map((field) => originOf(field, this.#settings.trace(target, field.source)));
+    const unrecorded = this.#existing(this.#without(fields, before), (await this.#inspect(target.name))!);
+    const { pairs, unused } = await this.#rename([...before, ...unrecorded], fields, rename);
     // The comparison does not reach the events that only the mirror has.
-    for (const made of target.isEvent ? before : []) {
-      const field = fields.find(({ name }) => name === made.name) ?? fields.find((one) => isFormer(made, one));
-      if (field !== undefined && typeOf(made) !== undefined && hasDroppedValues(made, field))
-        await query(`update ${table} set ${quote(made.name)} = null`);
+    for (const [field, made] of target.isEvent ? pairs : []) {
+      if (hasDroppedValues(made, field)) await query(`update ${table} set ${quote(field.name)} = null`);
     }
-    for (const field of fields.filter((one) => typeOf(one) === undefined)) {
-      const former = [...unused].find((made) => isFormer(made, field));
-      if (former === undefined) continue;
-      await query(`alter table ${table} rename column ${quote(former.name)} to ${quote(field.name)}`);
-      types.set(database.fold(field.name), typeOf(former)!);
-      unused.delete(former);
-    }
+
+    const { columns: types } = (await this.#inspect(target.name))!;
     for (const column of target.columns) {
-      const from = typeOf(column);
+      const { name } = column;
+      const from = types.get(database.fold(name));
       const to = database.types[column.kind].sql;
       if (from === to) continue;
       if (from !== undefined) {
-        if (await database.changeType(query, { table, column: quote(column.name), from, to })) continue;
-        const aside = substitute(column.name, platform.lineage());
-        await query(`alter table ${table} rename column ${quote(column.name)} to ${quote(aside)}`);
-        unused.add({ name: aside, source: column.name });
+        const isLossless = target.isEvent && (await hasValues(this.#session, target.name, name));
+        if (await database.changeType(query, { table, column: quote(name), from, to, isLossless })) continue;
+        const field = fields.find((one) => one.name === name) ?? { name, source: name };
+        unused.push(await this.#moveAside(field, rename));
       }
       await query(`alter table ${table} add column ${columnDefinition(database, column)}`);
     }
-    const left = await this.#removeColumns(target, unused);
-    return [...fields, ...left];
+    return [...fields, ...unused];
   }
 
-  /** Returns those that it could only empty. */
-  async #removeColumns(target: Target, columns: Iterable<Made>): Promise<Made[]> {
-    const { database, query } = this.#session;
-    const table = database.table(target.name);
-    const left: Made[] = [];
-    for (const { name, source } of columns) {
-      if (await this.#dropColumn(target, { name, source: source ?? name })) continue;
-      left.push({ name });
-      if (source === undefined) continue;
-      await query(`update ${table} set ${quote(name)} = null`);
-      const message =
-        `the field ${show(source)} of the mirrored table ${show(target.name)} is gone or has another type, but a ` +
-        `view or an index uses its column. The column stays as ${show(name)}, without values: define them again`;
-      this.warnings.push(new MemoirError('SchemaIncompatible', message, { table: target.name }));
+  /** Gives tables or columns their wanted names. It frees those first, since one can take the name of another. */
+  async #rename<A extends Made>(
+    before: readonly A[],
+    wanted: readonly Made[],
+    rename: Rename,
+  ): Promise<{ pairs: Map<Made, A>; unused: A[] }> {
+    const pairs = pair(before, wanted, this.#hasSameName);
+    const remaining = new Map<A, A>();
+    for (const made of before) {
+      const isInTheWay = wanted.some((one) => this.#hasSameName(made, one) && pairs.get(one) !== made);
+      remaining.set(made, isInTheWay ? await this.#moveAside(made, rename) : made);
     }
-    return left;
+    for (const [one, made] of pairs) {
+      if (!this.#hasSameName(made, one)) await rename(remaining.get(made)!.name, one.name);
+      remaining.delete(made);
+    }
+    return { pairs, unused: [...remaining.values()] };
   }
 
-  /** False if the database refuses. PostgreSQL also drops the indexes that use the column (manual, "ALTER TABLE"). */
-  async #dropColumn({ name: table }: Target, { name, source }: Made): Promise<boolean> {
-    const { database, query } = this.#session;
-    const before = await database.indexes(query, table);
-    if (!(await attempt(query, `alter table ${database.table(table)} drop column ${quote(name)}`))) return false;
-    const after = await database.indexes(query, table);
-    for (const index of before.filter((one) => !after.includes(one))) {
-      const message =
-        `the field ${show(source)} of the mirrored table ${show(table)} is gone or has another type, and the index ` +
-        `${show(index)} was dropped with its column: define it again`;
-      this.warnings.push(new MemoirError('SchemaIncompatible', message, { table }));
-    }
-    return true;
+  async #moveAside<A extends Made>(made: A, rename: Rename): Promise<A> {
+    const name = substitute(made.name, platform.lineage());
+    await rename(made.name, name);
+    this.setAside.add(name);
+    return { ...made, name };
+  }
+
+  readonly #hasSameName = (one: Made, other: Made): boolean => {
+    const { database } = this.#session;
+    return database.fold(one.name) === database.fold(other.name);
+  };
+
+  #existing(fields: readonly Made[], { columns }: Relation): Made[] {
+    return fields.filter(({ name }) => columns.has(this.#session.database.fold(name)));
   }
 
   #without<A extends Made>(all: readonly A[], wanted: readonly Made[]): A[] {

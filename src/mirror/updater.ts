@@ -13,9 +13,11 @@ import { digestOfText } from '../protocol/definitions.js';
 import { applyBatches } from './apply-batches.js';
 import { Comparison } from './comparison.js';
 import type { Session } from './databases/database.js';
+import { Leftovers } from './leftovers.js';
+import { idOf } from './origins.js';
 import { readBatches } from './read-batches.js';
 import type { MirrorSettings } from './settings.js';
-import { readState, writeState, type State } from './stored-state.js';
+import { readState, writeState, type MadeTable, type State } from './stored-state.js';
 import { TableChanges } from './table-changes.js';
 
 export interface Update {
@@ -98,15 +100,18 @@ export class Updater {
       state.lineage === store.lineage &&
       state.lastErasure === store.lastErasure &&
       !isRestoredSince(state, lastRestore()) &&
-      state.releases === this.#releases() &&
+      state.releases === this.#releases(state.tables) &&
       state.offset + 1 >= store.retainedFrom;
     if (!canContinue) return this.#compare(session, state, isInHistory);
     return { state: state.offset === store.head ? state : await applyBatches(session, this.#settings, state) };
   }
 
-  #releases(): string {
-    const { layout, trace } = this.#settings;
-    return digestOfText(layout.targets.map((target) => trace(target)?.changes).join());
+  #releases(tables: readonly MadeTable[]): string {
+    const { layout, trace, traceEvent } = this.#settings;
+    const used = layout.targets.map((target) => trace(target));
+    const unused = tables.filter(({ name, isEvent }) => isEvent && !layout.targets.some((one) => one.name === name));
+    const traces = [...used, ...unused.map((table) => traceEvent(idOf(table)))];
+    return digestOfText(traces.map((one) => one?.changes).join());
   }
 
   /** False if the state is known not to be one of the store's past. */
@@ -123,8 +128,9 @@ export class Updater {
   async #compare(session: Session, before: State | undefined, isInHistory: boolean): Promise<Update> {
     const { layout, name } = this.#settings;
     const changes = new TableChanges(session, this.#settings);
-    const releases = this.#releases();
-    const tables = await changes.apply(before?.tables ?? (await changes.reclaim()));
+    // First, so that a release that arrives meanwhile causes another comparison. So does a renamed table of events.
+    const releases = this.#releases(before?.tables ?? []);
+    const made = await changes.apply(before?.tables ?? (await changes.reclaim()));
     const comparison = new Comparison(session, this.#settings);
     const staged = await comparison.stageRows();
     const floor = await comparison.stageEvents(staged);
@@ -133,8 +139,11 @@ export class Updater {
     const keepsOldEvents =
       isSameHistory && before.lastErasure === staged.lastErasure && !isRestoredSince(before, staged.lastRestore);
     await comparison.writeDifferences(keepsOldEvents ? floor : 0);
+    const leftovers = new Leftovers(session, this.#settings, changes.setAside);
+    const tables: MadeTable[] = [];
+    for (const table of made) tables.push(await leftovers.prune(table, keepsOldEvents));
 
-    const warnings = [...changes.warnings];
+    const warnings = [...leftovers.warnings];
     if (isSameHistory && before.offset + 1 < floor) warnings.push(missedEventsError(name, before.offset + 1, floor));
     const generation = (before?.generation ?? 0) + 1;
     const lastRestore = staged.lastRestore ?? before?.lastRestore;

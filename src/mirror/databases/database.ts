@@ -24,6 +24,8 @@ export interface TypeChange {
   readonly column: string;
   readonly from: string;
   readonly to: string;
+  /** True if no value may be lost or rounded. */
+  readonly isLossless: boolean;
 }
 
 /** All that differs between PostgreSQL and SQLite. */

@@ -198,14 +198,14 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     expect(await site.sql('select _offset from "Paid"')).toEqual(['1']);
   });
 
-  it('stands by for another release, which empties what it lacks, and takes over when that has stopped', async () => {
+  it('stands by for another release, which keeps its events, and takes over when that has stopped', async () => {
     const site = newSite();
     const store = storeWith('ada');
     const old = site.start(store, { ...ALL, timeoutMs: isPostgres ? 2000 : 10 });
     await old.sync();
     await site.once(store, { tables: ['users'] });
     await old.sync();
-    expect(await site.sql('select * from "Paid"')).toEqual([]);
+    expect(await site.sql('select _offset from "Paid"')).toEqual(['1']);
     expect(site.errors).toMatchObject([{ code: 'Conflict' }]);
     store.transact(pay('bob'));
     await old.sync();

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { createStore, event, openStore, table } from '../../../src/entries/index.js';
+import { createStore, event, openStore, table, type EventSchemas } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { postgresLog } from '../../../src/entries/log-postgres.js';
 import { PostgresServer } from '../../support/databases/postgres-server.js';
@@ -97,6 +97,86 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
     await site.once(store, { tables: ['people'] });
     expect(await site.sql(EMAILS)).toEqual(['row']);
     expect(await site.sql('select email from saved')).toEqual(['row']);
+  });
+
+  describe('with events that it cannot write again', () => {
+    const older = { A: z.object({ a: text }) };
+    const newer = { A: z.object({ a: text, b: text }), B: z.object({ b: text }) };
+    const VALUES = 'select b from "A" union all select b from "B"';
+
+    /** The log has lost the events with '1.50', and still has those with 'new'. */
+    async function deployed() {
+      const site = newSite();
+      const path = join(dir, crypto.randomUUID());
+      const open = <E extends EventSchemas>(events: E, drop: string[] = []) =>
+        openStore({ tables: { users }, events, drop, keep: { batches: 2 }, log: fileLog({ dir: path }) });
+      async function deploy(events: EventSchemas, drop: string[] = []): Promise<void> {
+        await using next = await open(events, drop);
+        await site.once(next, { events: Object.keys(events) });
+      }
+      await deploy(older);
+      await using store = await open(newer);
+      for (const b of ['1.50', '', '', '', 'new']) {
+        await store.transact((tx) => {
+          tx.users.put({ id: 'ada', email: String(store.head) });
+          if (b === '') return;
+          tx.emit('A', { a: 'a', b });
+          tx.emit('B', { b });
+        });
+        await site.once(store, { events: ['A', 'B'] });
+      }
+      return { site, open, deploy };
+    }
+
+    it('keeps fields and event types through a rollback', async () => {
+      const { site, deploy } = await deployed();
+      for (const events of [older, newer]) {
+        await deploy(events);
+        expect(await site.sql(VALUES)).toEqual(['1.50', '1.50', 'new', 'new']);
+      }
+      expect(site.errors).toEqual([]);
+    });
+
+    it.each(['an erasure', 'a restore', 'a drop'])('lets %s reach what it has kept', async (cause) => {
+      const { site, open, deploy } = await deployed();
+      await site.sql('create view report as select b from "A"');
+      await deploy(older);
+      expect(await site.sql(VALUES)).toHaveLength(4);
+      await using store = await open(older, cause === 'a drop' ? ['A.b', 'B'] : []);
+      if (cause === 'an erasure') await store.erase({ table: 'users', key: 'ada' });
+      if (cause === 'a restore') await store.restore(await store.snapshot().toBytes());
+      await site.once(store, { events: ['A'] });
+      expect(await site.sql(`select b from (${VALUES}) v where b is not null`)).toEqual([]);
+    });
+
+    it('lets the drop of a field reach an event type that it no longer mirrors', async () => {
+      const { site, open, deploy } = await deployed();
+      await deploy({ B: newer.B });
+      await using store = await open({ ...newer, ...older }, ['A.b']);
+      await site.once(store, { events: ['B'] });
+      expect(await site.sql('select a from "A"')).toEqual(['a', 'a']);
+      await expect(site.sql('select b from "A"')).rejects.toThrow(/column/);
+    });
+
+    it('gives a field the name of a dropped one', async () => {
+      const { site, deploy } = await deployed();
+      await deploy({ A: event(older.A, { fields: { a: { aliases: ['b'] } } }) }, ['A.a']);
+      expect(await site.sql('select a from "A"')).toEqual(['1.50', 'new']);
+    });
+
+    it('gives an event type the name of a dropped one', async () => {
+      const { site, deploy } = await deployed();
+      await deploy({ B: newer.B }, ['A']);
+      await deploy({ A: event(newer.B, { aliases: ['B'] }) });
+      expect(await site.sql('select b from "A"')).toEqual(['1.50', 'new']);
+    });
+
+    it('sets values aside that do not fit a new type', async () => {
+      const { site, deploy } = await deployed();
+      await deploy({ B: event(z.object({ b: z.number() }), { migrate: { 2: () => ({ b: 7 }) } }) });
+      const aside = /_b_\w+/.exec(site.errors[0]!.message)![0];
+      expect(await site.sql(`select b, ${aside} from "B"`)).toEqual(['7|null', 'null|1.50']);
+    });
   });
 
   it('reports an index that does not fit a new type', async () => {
