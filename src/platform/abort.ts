@@ -75,7 +75,7 @@ export class Cancellation implements Abort {
  * console.log(await unlessAborted(Promise.resolve(7), signal, () => new Error('aborted'))); // 7
  * ```
  */
-export async function unlessAborted<A>(work: Promise<A>, signal: AbortSignal, error: () => Error): Promise<A> {
+export async function unlessAborted<A>(work: Promise<A>, signal: Abort | undefined, error: () => Error): Promise<A> {
   let stopListening: (() => void) | undefined;
   const aborted = new Promise<never>((_resolve, reject) => {
     stopListening = onAbort(signal, () => reject(error()));

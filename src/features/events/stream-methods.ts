@@ -1,8 +1,8 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { EventStream } from '../../log/event-stream-types.js';
-import type { Abort } from '../../platform/abort.js';
+import { unlessAborted, type Abort } from '../../platform/abort.js';
 import type { ReadOptions } from '../past-states/past-types.js';
-import { SlicedRead } from '../past-states/sliced-read.js';
+import { readAbortedError, SlicedRead } from '../past-states/sliced-read.js';
 import { checkStream } from './emitted-events.js';
 import { LoggedStream } from './event-stream.js';
 import type { EventParts } from './events-feature.js';
@@ -28,9 +28,11 @@ export function openStream(parts: EventParts, name: unknown) {
 export async function scanStream(parts: EventParts, name: unknown, signal: Abort | undefined) {
   const { stream, logged } = openStream(parts, name);
   const { archive } = parts.retained;
-  await new SlicedRead(parts, signal).run(function* (pacer) {
+  const scanned = new SlicedRead(parts, signal).run(function* (pacer) {
     if (archive === undefined || archive.isSync || stream.floor === 1) return;
     LoggedStream.useScan(logged, { found: yield* archive.scanStream(logged.name, pacer) });
   });
+  // The scan may be waiting for that of another caller.
+  await unlessAborted(scanned, signal, readAbortedError);
   return stream;
 }

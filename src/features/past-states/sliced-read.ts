@@ -9,6 +9,10 @@ import type { StoreParts } from '../../store/store-parts.js';
 /** Ends an attempt whose batches have been replaced by the same ones without erased values. */
 class Outdated extends Error {}
 
+export function readAbortedError(): MemoirError {
+  return new MemoirError('WaitAborted', 'the read was aborted by its signal');
+}
+
 /** Reads the past in time slices, while the store is written to. */
 export class SlicedRead {
   readonly pacer: Pacer = slicedPacer(platform);
@@ -55,7 +59,7 @@ export class SlicedRead {
 
   #check(): void {
     const { log } = this.#parts;
-    if (this.#signal?.aborted === true) throw new MemoirError('WaitAborted', 'the read was aborted by its signal');
+    if (this.#signal?.aborted === true) throw readAbortedError();
     if (log.discontinuities !== this.#discontinuities) throw lineageChangedError(log, this.#lineage);
   }
 }

@@ -6,7 +6,7 @@ import type { KeySearch } from '../../log/indexed-log.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
 import { binarySearch } from '../../platform/binary-search.js';
 import type { Pacer } from '../../platform/pacer.js';
-import type { Steps } from '../../platform/steps.js';
+import { settled, type Steps } from '../../platform/steps.js';
 import type { FullParts } from '../full-parts.js';
 import { groupOf, streamKey } from './index-keys.js';
 
@@ -19,12 +19,16 @@ const OVERHEAD_BYTES = 300;
 /** Returns undefined if the log has no index. */
 type Find = (search: KeySearch, pacer: Pacer) => Steps<FoundBatches | undefined>;
 
+type OnGrowth = (bytes: number) => void;
+
 /** Loads the events of streams from a log that cannot be read synchronously. */
 export class ScannedStreams {
   readonly #parts: FullParts;
   readonly #find: Find;
   /** The one that was used last comes last. */
   readonly #cached = new Map<string, EventList>();
+  /** Each resolves when its scan ends, to undefined if that has failed. */
+  readonly #running = new Map<string, Promise<EventList | undefined>>();
   #bytes = 0;
 
   constructor(parts: FullParts, find: Find) {
@@ -32,12 +36,27 @@ export class ScannedStreams {
     this.#find = find;
   }
 
+  /** A stream has one scan at a time, and each goes on from the result of the one before. */
+  *scan(name: string, pacer: Pacer, onGrowth?: OnGrowth): Steps<ScannedStream> {
+    let earlier: EventList | undefined;
+    while (this.#running.has(name)) earlier = (yield* settled(this.#running.get(name))) ?? earlier;
+    let end!: (result: EventList | undefined) => void;
+    this.#running.set(name, new Promise((resolve) => (end = resolve)));
+    let result: EventList | undefined;
+    try {
+      result = yield* this.#extend(earlier ?? this.#cached.get(name), name, pacer, onGrowth);
+      return this.#remember(name, result);
+    } finally {
+      this.#running.delete(name);
+      end(result);
+    }
+  }
+
   /** Includes the events in memory, so that the result stays complete when they leave it. */
-  *scan(name: string, pacer: Pacer, onGrowth?: (bytes: number) => void): Steps<ScannedStream> {
+  *#extend(earlier: EventList | undefined, name: string, pacer: Pacer, onGrowth?: OnGrowth): Steps<EventList> {
     const { retained, metadata, erasures } = this.#parts;
     const { retainedFrom, head, memory, version } = retained;
-    const cached = this.#cached.get(name);
-    const known = cached?.version === version ? cached : undefined;
+    const known = earlier?.version === version ? earlier : undefined;
     const found = known?.found.filter(({ offset }) => offset >= retainedFrom) ?? [];
     let bytes = found.reduce((sum, event) => sum + event.bytes, OVERHEAD_BYTES + sizeOf(name));
     const next = (known?.found.at(-1)?.position ?? 0) + 1;
@@ -57,7 +76,7 @@ export class ScannedStreams {
         onGrowth?.(bytes);
       }
     }
-    return this.#remember(name, new EventList(found, head, version, bytes));
+    return new EventList(found, head, version, bytes);
   }
 
   clear(): void {

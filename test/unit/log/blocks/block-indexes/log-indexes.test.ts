@@ -76,13 +76,21 @@ async function filled(options = {}) {
   return { medium, store };
 }
 
+/** A reader without a writer, whose work in the background would count as reads. */
+async function readerOfFilled() {
+  const { medium, store } = await filled();
+  await store.close();
+  return { medium, store: await medium.store({ readOnly: true }) };
+}
+
 const historyOf = async (store: Store, id: string, range = {}) =>
   (await store.historyAsync('cards', id, range)).map(({ after }) => after?.n);
 const streamOf = async (store: Store, id: string) =>
   Array.from((await store.streamAsync(id)).read(), ({ data }) => data.n);
 
 it.each([false, true])('reads only the blocks of a row or a stream, with readOnly: %s', async (readOnly) => {
-  const { medium } = await filled();
+  const { medium, store: writer } = await filled();
+  await writer.close();
   const store = await medium.store({ readOnly });
   medium.reads = 0;
   expect(await historyOf(store, 'rare')).toEqual(RARE);
@@ -94,8 +102,31 @@ it.each([false, true])('reads only the blocks of a row or a stream, with readOnl
   expect(medium.runs().length).toBeLessThan(8);
 });
 
+it('reads the blocks of a stream once for callers who ask at the same time', async () => {
+  const { medium, store } = await readerOfFilled();
+  await historyOf(store, 'nobody');
+  medium.reads = 0;
+  const streams = await Promise.all([1, 2, 3].map(() => streamOf(store, 'rare')));
+  expect([streams, medium.reads]).toEqual([[RARE, RARE, RARE], 4]);
+});
+
+it.each([0, 1])('serves the other callers of a stream when caller %i aborts', async (aborting) => {
+  const { store } = await filled();
+  const controllers = [0, 1, 2].map(() => new AbortController());
+  const outcomes: unknown[] = [];
+  const loads = controllers.map(({ signal }) =>
+    store.streamAsync('rare', { signal }).then(
+      (stream) => outcomes.push([...stream.read()].length),
+      (error: { code: string }) => outcomes.push(error.code),
+    ),
+  );
+  controllers[aborting]!.abort();
+  await Promise.all(loads);
+  expect(outcomes).toEqual(['WaitAborted', 4, 4]);
+});
+
 it('finds a past state with few reads', async () => {
-  const { medium, store } = await filled();
+  const { medium, store } = await readerOfFilled();
   medium.reads = 0;
   expect((await store.asOfAsync(3)).cards.get('busy')?.n).toBe(2);
   expect(medium.reads).toBeLessThan(20);
