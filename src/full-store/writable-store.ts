@@ -38,6 +38,7 @@ import type { AnyStore } from './types/writable-store.js';
 import type { FullWriter } from './writers/full-writer.js';
 import type { Alarm } from '../features/expiry/alarm.js';
 import { startExpiryAlarm } from '../features/expiry/expiry-feature.js';
+import { reportStrandedTimers } from '../features/timers/stranded-timers.js';
 import { TimerRunner } from '../features/timers/timer-runner.js';
 import type { FiredTimers } from '../features/timers/timer-types.js';
 
@@ -72,6 +73,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     this.#effects = effects;
     this.#startExpiryAlarm();
     this.#timers = new TimerRunner(parts, writer);
+    reportStrandedTimers(parts);
   }
 
   get [IS_ASYNC](): boolean {

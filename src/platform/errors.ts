@@ -41,6 +41,7 @@ export interface ErrorFields {
     | 'ExpiredRowStuck'
     | 'EffectFailed'
     | 'TimerParked'
+    | 'TimersStranded'
     | 'ClockJumped'
     | 'AsyncReadNeeded'
     | 'DiskFilling'

@@ -22,6 +22,8 @@ export class ExpiryClock {
   /** How far the clock has been ahead of the steady one, in ms, without a jump. */
   #lead = 0;
   #hasJumped = false;
+  /** The date of the log when it was last reported to be ahead of the clock. */
+  #reportedDate: number | undefined;
 
   /** @param consequence what the report of a jump says is held back */
   constructor(parts: ExpiryClockParts, consequence: string) {
@@ -38,7 +40,7 @@ export class ExpiryClock {
 
   /** The time by which rows expire in a transaction: its own, or that of the steady clock after a jump. */
   timeFor(at: number): number {
-    const { clock, clockJumpMax, onError, steadyClock } = this.#parts;
+    const { clock, clockJumpMax, steadyClock } = this.#parts;
     const steady = steadyClock();
     const expected = steady + this.#lead;
     if (at <= expected) {
@@ -49,16 +51,26 @@ export class ExpiryClock {
       if (at <= expected + clockJumpMax) this.#lead = at - steady;
       else {
         this.#hasJumped = true;
-        onError(jumpError(at, expected, this.#consequence));
+        this.#report(at, expected);
       }
     }
     return this.#hasJumped ? Math.min(expected, at) : at;
   }
 
-  /** Lets rows expire by the present time, after a jump to it. */
+  /** Lets rows expire by the present time, after a jump to it. A date that only the log has is not confirmed. */
   confirm(at: number): void {
-    this.#lead = Math.max(0, at - this.#parts.steadyClock());
+    const { clock, steadyClock } = this.#parts;
+    this.#lead = Math.max(0, Math.min(at, clock()) - steadyClock());
     this.#hasJumped = false;
+  }
+
+  #report(at: number, expected: number): void {
+    const { clock, clockJumpMax, onError } = this.#parts;
+    const now = clock();
+    if (now > expected + clockJumpMax) return onError(jumpError(Math.min(at, now), expected, this.#consequence));
+    if (at === this.#reportedDate) return;
+    this.#reportedDate = at;
+    onError(logAheadError(at, now, this.#consequence));
   }
 }
 
@@ -67,6 +79,15 @@ function jumpError(at: number, expected: number, consequence: string): MemoirErr
   const message =
     `the clock has jumped ahead by ${minutes} minutes, to ${new Date(at).toISOString()}: it was set, or the machine ` +
     `was suspended. ${consequence} because of that until you call store.confirmClock(). If the date is wrong, ` +
-    'correct the clock instead';
+    'correct the clock instead, and if batches have that date, close the store and call repair({ latest })';
+  return new MemoirError('OptionInvalid', message, { reason: 'ClockJumped', path: 'clock' });
+}
+
+function logAheadError(at: number, now: number, consequence: string): MemoirError {
+  const minutes = Math.round((at - now) / MINUTE_MS);
+  const message =
+    `the log is dated ${new Date(at).toISOString()}, ${minutes} minutes ahead of the clock. ${consequence} early ` +
+    'because of that, but tx.at keeps that date, so a time that is computed from it is late by as much. If the ' +
+    'clock is right, compute times from the clock, or close the store and correct its files with repair({ latest })';
   return new MemoirError('OptionInvalid', message, { reason: 'ClockJumped', path: 'clock' });
 }

@@ -4,6 +4,7 @@
 // 2. The timer is chosen within `commit`, from the state that the batch follows. If another process appends first, it
 //    is chosen again. So processes need no lease, and timers fire in the order of their due times.
 // 3. A failure of the store or of its log parks nothing: the timer stays first, and is tried again.
+// 4. No timer fires before the clock has reached its time, even if the log, and so `tx.at`, is dated ahead.
 
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
@@ -55,7 +56,7 @@ export class TimerRunner implements DueWork {
   }
 
   timeFor(at: number): number {
-    return this.#clock?.timeFor(at) ?? at;
+    return this.#notAfterClock(this.#clock?.timeFor(at) ?? at);
   }
 
   runDue(time: number): unknown {
@@ -74,7 +75,7 @@ export class TimerRunner implements DueWork {
     transactions.checkNotNested();
     this.#writer.checkWritable();
     this.confirmClock();
-    const time = transactions.now();
+    const time = this.#notAfterClock(transactions.now());
     const counts = { fired: 0, parked: 0, none: 0 };
     // The alarm may have fired timers whose batches are not in the log yet.
     if (committer.pending.length > 0) await this.#writer.commit(() => undefined);
@@ -84,6 +85,10 @@ export class TimerRunner implements DueWork {
       if (timerQueue.next() <= time) await platform.pause();
     }
     return { fired: counts.fired, parked: counts.parked };
+  }
+
+  #notAfterClock(time: number): number {
+    return Math.min(time, Math.trunc(this.#parts.settings.clock()));
   }
 
   /** Returns a promise if the log is outside the process. */

@@ -1,16 +1,19 @@
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import { eventOfTimer } from '../../features/timers/fire-timer.js';
 import { nextTimeOf } from '../../features/timers/next-time.js';
-import type { TimerParts } from '../../features/timers/timers-feature.js';
+import { describeStrandedTimers, type StrandedTimerParts } from '../../features/timers/stranded-timers.js';
 import { messageOf } from '../../platform/error-message.js';
 import { show } from '../../platform/errors.js';
 import { getOrInsert } from '../../platform/maps.js';
 
 /**
- * Describes the waiting timers that a release would park, with one problem for each cause. Projections and limits are
+ * Describes the waiting timers that a release cannot fire, with one problem for each cause. Projections and limits are
  * not tried, because they depend on the state at the due time.
  */
-export async function timerProblems({ timerQueue, settings }: TimerParts, problemsMax: number): Promise<string[]> {
+export async function timerProblems(parts: StrandedTimerParts, problemsMax: number): Promise<string[]> {
+  const stranded = describeStrandedTimers(parts);
+  if (stranded !== undefined) return [stranded];
+  const { timerQueue, settings } = parts;
   const now = settings.clock();
   const byCause = new Map<string, { readonly firstKey: string; count: number }>();
   await forEachInSlices(timerQueue.due(Infinity, Infinity), (row) => {

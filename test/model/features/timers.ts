@@ -29,12 +29,12 @@ export const timers = feature({
     let drawn = 0;
     let order = 0;
 
-    function expectFired(timer: ModelTimer, offset: number): void {
+    function expectFired(timer: ModelTimer, offset: number, now: number): void {
       const { key, at, data, stream } = timer;
       const body = (draft: Draft): void => {
         const position = stream === undefined ? undefined : draft.tx.stream(stream).head + 1;
         draft.events.push({ type: 'Noted', data, stream, position });
-        const next = nextTime(timer, draft.at);
+        const next = nextTime(timer, now);
         draft.setTimer(key, next === undefined ? undefined : { ...timer, at: next, order: ++order });
       };
       const meta = world.kind === 'state machine' ? undefined : { ...timer.meta, timer: { key, at } };
@@ -50,7 +50,7 @@ export const timers = feature({
 
     async function fire(minutes: number): Promise<void> {
       world.time += minutes * MINUTE;
-      const now = Math.max(world.time, model.last.at);
+      const now = world.kind === 'state machine' ? Math.max(world.time, model.last.at) : world.time;
       const due = inOrder(model.last.timers).filter(({ at, isParked }) => at <= now && !isParked);
       await world.deployment.fireTimers();
       await world.catchUp();
@@ -59,7 +59,7 @@ export const timers = feature({
       );
       expectMatch('the number of timers that were due', batches.length, due.length);
       for (const [i, timer] of due.entries()) {
-        (timer.repeat === 'unknown' ? expectParked : expectFired)(timer, batches[i]!.offset);
+        (timer.repeat === 'unknown' ? expectParked : expectFired)(timer, batches[i]!.offset, now);
         tookEffect();
       }
     }

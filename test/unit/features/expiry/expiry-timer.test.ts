@@ -143,6 +143,17 @@ describe('the timer', () => {
     expect(replica.store.now().locks.size).toBe(0);
   });
 
+  it('does not take the date of a batch for confirmed once the clock is corrected', async () => {
+    const { store, insert } = open();
+    insert('a', DAY);
+    vi.setSystemTime(7 * DAY);
+    insert('b', 2 * DAY);
+    vi.setSystemTime(0);
+    store.confirmClock();
+    await vi.advanceTimersByTimeAsync(1000);
+    expect(store.transact((tx) => tx.locks.size).result).toBe(2);
+  });
+
   it('reports a jump of the clock, and deletes nothing because of it until that is confirmed', async () => {
     const { store, insert, errors } = open();
     insert('a', 5000);

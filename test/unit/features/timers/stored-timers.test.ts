@@ -118,7 +118,8 @@ describe('stored timers', () => {
       const { email } = tx.people.insert({ id: 'p', email: 'ada@example.org' });
       schedule(tx, 'Reminded', { text: email }, { at: 1 });
     });
-    const withoutEvents = createStore({ tables, snapshot: await readSnapshot(await first.snapshot().toBytes()) });
+    const snapshot = await readSnapshot(await first.snapshot().toBytes());
+    const withoutEvents = createStore({ tables, snapshot, onError() {} });
     await expect(withoutEvents.erase({ table: 'people', key: 'p' })).rejects.toThrow(/defines their `events`$/);
     await first.close();
     const dropping = await openStore({ ...options, events: { Other: t.strict({}) }, drop: ['Reminded'] });

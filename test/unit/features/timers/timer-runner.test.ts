@@ -89,6 +89,49 @@ describe('timers', () => {
   });
 });
 
+describe('after a wrong clock has dated a batch ahead, timers', () => {
+  function open(jumpMs: number, timers: 'manual' | 'automatic') {
+    useFakeTimers();
+    const { definitions, errors } = reminders();
+    let jump = 0;
+    const store = createStore({ ...definitions, timers, clock: () => Date.now() + jump });
+    store.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: tx.at + 5000, repeat: 5000 }));
+    jump = jumpMs;
+    store.transact(() => undefined, { evenEmpty: true });
+    jump = 0;
+    return { store, errors };
+  }
+
+  it.each([
+    [30 * DAY, 'manual'],
+    [30 * DAY, 'automatic'],
+    [60_000, 'manual'],
+    [60_000, 'automatic'],
+  ] as const)('fire and repeat by the corrected clock (%i ms, %s)', async (jumpMs, timers) => {
+    const { store } = open(jumpMs, timers);
+    store.confirmClock();
+    const counts = [];
+    for (const ms of [4999, 2, 4998, 2]) {
+      vi.advanceTimersByTime(ms);
+      if (timers === 'manual') await store.fireTimers();
+      counts.push(textsOf(store).length);
+    }
+    expect(counts).toEqual([0, 1, 1, 2]);
+  });
+
+  it('are on time if they are set from the clock, as one report advises', async () => {
+    const { store, errors } = open(30 * DAY, 'automatic');
+    store.transact((tx) => schedule(tx, 'Reminded', { text: 'b' }, { at: Date.now() + 50 }));
+    vi.advanceTimersByTime(50);
+    await store.fireTimers();
+    vi.advanceTimersByTime(2000);
+    expect(textsOf(store)).toEqual(['b']);
+    expect(errors.filter(({ reason }) => reason === 'ClockJumped')).toMatchObject([
+      { message: expect.stringMatching(/ahead of the clock.*tx\.at.*repair/) },
+    ]);
+  });
+});
+
 describe('a repeating timer', () => {
   const fireOnce = async (repeat: number | string, next: NextTime = () => null) => {
     const store = createStore({ ...reminders().manual, repeats: { next } });

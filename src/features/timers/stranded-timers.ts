@@ -1,0 +1,41 @@
+// A release without `events` has no table of timers. It keeps their rows as it does those of any table that it does not
+// define, so it can neither fire nor park them.
+
+import { TIMER_KEY, TIMERS_SEQUENCE, TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import type { StoredMetadata } from '../encoding/stored-metadata.js';
+import type { TimerParts } from './timers-feature.js';
+
+export type StrandedTimerParts = TimerParts & { readonly metadata: StoredMetadata };
+
+/** Describes the waiting timers of a release without `events`; undefined if there are none. */
+export function describeStrandedTimers({ metadata }: StrandedTimerParts): string | undefined {
+  const rows = metadata.capture().unknown.rowsOf(TIMERS_TABLE) ?? [];
+  const waiting = rows.filter((row) => TIMER_KEY in row && withUnknownFields(row)['parked'] === undefined);
+  if (waiting.length === 0) return undefined;
+  const others = waiting.length > 1 ? ` and ${waiting.length - 1} more` : '';
+  return (
+    `the timer ${show(waiting[0]![TIMER_KEY])}${others} cannot fire in this release, which has no \`events\`. ` +
+    'Keep the event types until their timers have fired or are cancelled'
+  );
+}
+
+/** Tells `onError` of them once: when the store opens, or when it gets them from another process or a snapshot. */
+export function reportStrandedTimers(parts: StrandedTimerParts): void {
+  const { settings, metadata, feed } = parts;
+  if (settings.events.size > 0) return;
+  let checkedSerial: number | undefined;
+  let isReported = false;
+  const check = (): void => {
+    const serial = metadata.sequences.get(TIMERS_SEQUENCE);
+    if (isReported || serial === checkedSerial) return;
+    checkedSerial = serial;
+    const message = describeStrandedTimers(parts);
+    if (message === undefined) return;
+    isReported = true;
+    settings.onError(new MemoirError('EventUnknown', message, { reason: 'TimersStranded' }));
+  };
+  feed.add({ deliver: check, reset: check, end: () => undefined });
+  check();
+}
