@@ -120,8 +120,8 @@ export class Responder {
   }
 
   #report(error: unknown): Problem {
-    const problem = problemOf(error);
-    if (problem.status === 500 && !isAbort(error)) this.#parts.onError(error);
+    const problem = problemOf(isAbort(error) ? new ProblemError(503, { code: 'Aborted' }) : error);
+    if (problem.status === 500) this.#parts.onError(error);
     return problem;
   }
 }

@@ -176,6 +176,19 @@ describe('a served command on a shared log, whose events are not in memory,', ()
     expect([await answer, store.stream('a').head]).toEqual([503, 2]);
   });
 
+  it('is not answered as a defect if its caller leaves', async () => {
+    const { handler, duringLoad, errors } = await withOldStreams();
+    const caller = new AbortController();
+    duringLoad(() => caller.abort());
+    const request = new Request('http://localhost/commands', {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ id: 'c', name: 'append', input: 'a' }),
+      signal: caller.signal,
+    });
+    expect([await (await handler(request)).json(), errors]).toMatchObject([{ status: 503, code: 'Aborted' }, []]);
+  });
+
   it("counts them as its user's memory until it has run", async () => {
     const { store, send, write } = await withOldStreams({}, { memoryPerUser: 100_000 });
     for (const stream of ['a', 'b']) await write(stream, ['x'.repeat(60_000)]);
