@@ -1,6 +1,12 @@
 import { sizeOf } from '../../codecs/values/plain-data.js';
 import { streamIndexOf } from '../../features/events/stream-index.js';
-import { offsetsIn, type FoundBatches, type FoundEvent, type ScannedStream } from '../../log/archive.js';
+import {
+  offsetsIn,
+  type BatchReader,
+  type FoundBatches,
+  type FoundEvent,
+  type ScannedStream,
+} from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { KeySearch } from '../../log/indexed-log.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
@@ -30,6 +36,8 @@ export class ScannedStreams {
   /** Each resolves when its scan ends, to undefined if that has failed. */
   readonly #running = new Map<string, Promise<EventList | undefined>>();
   #bytes = 0;
+  /** An import has many streams in one batch, which should not be decoded again for each. */
+  #lastRead: { readonly version: number; readonly batch: AnyBatch } | undefined;
 
   constructor(parts: FullParts, find: Find) {
     this.#parts = parts;
@@ -69,7 +77,7 @@ export class ScannedStreams {
     for (const offsets of [older?.offsets ?? offsetsIn(range), newer]) {
       for (const offset of offsets) {
         // A running erasure needs the whole batch to tell what it erases.
-        for (const event of takeEvents(erasures.scrubbed(yield* batches.at(offset)), name)) {
+        for (const event of takeEvents(erasures.scrubbed(yield* this.#read(batches, offset, version)), name)) {
           found.push(event);
           bytes += event.bytes;
         }
@@ -79,7 +87,16 @@ export class ScannedStreams {
     return new EventList(found, head, version, bytes);
   }
 
+  *#read(batches: BatchReader, offset: number, version: number): Steps<AnyBatch> {
+    const last = this.#lastRead;
+    if (last?.version === version && last.batch.offset === offset) return last.batch;
+    const batch = yield* batches.at(offset);
+    this.#lastRead = { version, batch };
+    return batch;
+  }
+
   clear(): void {
+    this.#lastRead = undefined;
     this.#cached.clear();
     this.#bytes = 0;
   }

@@ -125,6 +125,20 @@ it.each([0, 1])('serves the other callers of a stream when caller %i aborts', as
   expect(outcomes).toEqual(['WaitAborted', 4, 4]);
 });
 
+it('does not read the batch of an import again for each of its streams', async () => {
+  const medium = new CountingMedium();
+  const writer = await medium.store();
+  const all = Array.from({ length: 100 }, (_, n) => n);
+  await writer.transact((tx) => all.map((n) => tx.emit('Paid', { n }, { stream: `${n}` })));
+  for (let n = 0; n < 20; n++) await pay(writer, 'busy', n);
+  await writer.close();
+  const store = await medium.store({ readOnly: true });
+  await historyOf(store, 'nobody');
+  medium.reads = 0;
+  for (const n of all) expect(await streamOf(store, `${n}`)).toEqual([n]);
+  expect(medium.reads).toBe(1);
+});
+
 it('finds a past state with few reads', async () => {
   const { medium, store } = await readerOfFilled();
   medium.reads = 0;
