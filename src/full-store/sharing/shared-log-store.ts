@@ -3,6 +3,7 @@ import type { Observable } from 'rxjs';
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
+import type { FiredTimers } from '../../features/timers/timer-types.js';
 import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { Appended, Body } from '../../txn/transaction-types.js';
 import { LoggedStore, type LoggedStoreParts } from '../logged-store.js';
@@ -34,6 +35,13 @@ export class SharedLogStore<S extends Tables, E extends Events>
   /** The body may wait for its turn, or run again, after the caller has changed the options. */
   override transact<A>(body: Body<S, A, E>, options?: AnyTransactOptions): Promise<Appended<S, A, E>> {
     return super.transact(body, copyGraph(options));
+  }
+
+  /** Includes the timers that other processes have just set. */
+  override async fireTimers(): Promise<FiredTimers> {
+    this.#parts.parts.transactions.checkNotNested();
+    await this.sync();
+    return super.fireTimers();
   }
 
   writer(): Observable<WriterInfo> {

@@ -191,6 +191,16 @@ describe('timers in a log', () => {
     expect([textsOf(b), ofA.fired + ofB.fired, errors.length]).toEqual([texts, 150, 1]);
   });
 
+  it('fire by `fireTimers` right after another process has set them', async () => {
+    const { manual } = reminders();
+    const medium = new BlockMedium();
+    await using a = await openStore({ ...manual, log: logOn(medium, 'many') });
+    await using b = await openStore({ ...manual, log: logOn(medium, 'many') });
+    await a.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1 }));
+    expect(b.head).toBe(0);
+    expect(await b.fireTimers()).toEqual({ fired: 1, parked: 0 });
+  });
+
   it('fire in the process that takes over, and are tried again while the log is full', async () => {
     useFakeTimers();
     const { definitions } = reminders();
