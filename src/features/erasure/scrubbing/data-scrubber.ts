@@ -14,6 +14,7 @@ import { TextReplacer } from '../texts/text-replacer.js';
 import type { EventOrigin } from '../../../codecs/evolution/migration-steps.js';
 import { releaseTooOld, type MemoirError } from '../../../platform/errors.js';
 import type { StoredEventType } from '../older-schemas/stored-names.js';
+import { TimerKeys } from './timer-keys.js';
 
 /** The batch that data come from. */
 export interface Origin extends EventOrigin {
@@ -36,6 +37,7 @@ export class DataScrubber {
   readonly everywhere: TextReplacer;
   /** All texts, which are replaced in data that are about the erased row. */
   readonly all: TextReplacer;
+  readonly timerKeys: TimerKeys;
   /** Set until it is certain that all replaced data are valid. */
   check: ReplacementCheck | undefined;
   readonly #events: ReadonlyMap<string, EventDefinition>;
@@ -46,7 +48,10 @@ export class DataScrubber {
   readonly #doubtful: readonly (readonly [ErasureDoubt['reason'], TextReplacer])[];
   readonly #keys: TextReplacer;
 
-  constructor({ texts, spared, keys = [] }: ErasurePlan, { settings, patches, findings }: DataScrubberParts) {
+  constructor(
+    { texts, spared, keys = [], timerKeys }: ErasurePlan,
+    { settings, patches, findings }: DataScrubberParts,
+  ) {
     const replacer = (isWanted: (text: OldText) => boolean | undefined): TextReplacer =>
       new TextReplacer(texts.filter(isWanted), spared);
     this.#events = settings.events;
@@ -54,6 +59,7 @@ export class DataScrubber {
     this.#declared = new DeclaredFields(patches, settings.personalMeta);
     this.everywhere = replacer(({ isEverywhere }) => isEverywhere);
     this.all = replacer(() => true);
+    this.timerKeys = new TimerKeys(timerKeys);
     this.#chosen = replacer(({ isChosen }) => isChosen);
     this.#doubtful = [
       ['shared', replacer(({ isShared }) => isShared)],

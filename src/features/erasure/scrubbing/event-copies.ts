@@ -10,7 +10,7 @@ import type { StoredNames } from '../older-schemas/stored-names.js';
 import { TIMER_KEY, TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
 import type { TimerRow } from '../../timers/timer-row.js';
 import { ERASED_TEXT } from '../texts/old-texts.js';
-import { scrubbedTimerKey, withScrubbedTimerKey } from './timer-keys.js';
+import { timerKeyIn } from './timer-keys.js';
 
 /** The tables with copies of events, names of streams, or outcomes of commands. They are erased like the log. */
 export const EVENT_COPIES: ReadonlySet<string> = new Set([
@@ -70,13 +70,14 @@ function withScrubbedData(row: EventRow, scrubber: DataScrubber, origin: Origin,
 }
 
 function fieldsOfEvent(given: Row, row: EventRow, scrubber: DataScrubber, origin: Origin): Row {
-  const { everywhere } = scrubber;
+  const { everywhere, timerKeys } = scrubber;
   const meta = scrubber.meta(row.meta, origin);
+  timerKeys.removeLostTexts(timerKeyIn(meta), given, row);
   const parked = given['parked'] as Row | undefined;
   // An error can quote the event in any form, which no search would find.
   const losesError = parked !== undefined && (row !== given || meta !== row.meta);
   return {
-    meta: row === given ? meta : withScrubbedTimerKey(meta, given, row),
+    meta: timerKeys.replaceIn(meta),
     id: everywhere.isIn(row.id) ? undefined : row.id,
     parked: losesError ? { ...parked, error: ERASED_TEXT } : everywhere.replace(parked),
   };
@@ -89,10 +90,12 @@ function fieldsOfDelivery({ key }: DeliveryRow, { everywhere }: DataScrubber): R
   };
 }
 
-function fieldsOfTimer(given: Row, row: TimerRow, { everywhere }: DataScrubber): Row {
-  const { timerKey, stream } = row;
+function fieldsOfTimer(given: Row, row: TimerRow, { everywhere, timerKeys }: DataScrubber): Row {
+  const { stream } = row;
+  const key = everywhere.replace(row.timerKey);
+  timerKeys.removeLostTexts(key, given, row);
   return {
-    timerKey: scrubbedTimerKey(everywhere.replace(timerKey), given, row),
+    timerKey: timerKeys.replace(key),
     // Like the earlier events of that stream, its event will be in none.
     stream: everywhere.isIn(stream) ? undefined : stream,
   };

@@ -19,8 +19,6 @@ import { changeInline, isInlineName } from '../older-schemas/inline-values.js';
 import { SAME_NAMES, type StoredNames, type StoredTable } from '../older-schemas/stored-names.js';
 import type { UndefinedTables } from './undefined-tables.js';
 import { isFiring } from '../../timers/fire-timer.js';
-import { TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
-import { timerKeyIn, withScrubbedTimerKey } from './timer-keys.js';
 
 /** Changes batches and rows as if the erased values had never been there. */
 export class Scrubber {
@@ -70,6 +68,7 @@ export class Scrubber {
       searched: Array.from(this.searched, ([table, before]) => (before === Infinity ? [table] : [table, before])),
       touched: [...this.findings.touched],
       ownBatches: [...this.#ownBatches],
+      timerKeys: this.#data.timerKeys.all,
     };
     return { plan, offset: this.last };
   }
@@ -114,7 +113,7 @@ export class Scrubber {
     const origin = this.#originOf(batch, names);
     const changes = mapChanged(batch.changes, (change) => this.#change(change, offset, names));
     const events = mapChanged(batch.events, (event) => this.#event(event, origin, names));
-    const meta = this.#withoutTimerKey(this.#meta(batch, origin), batch, names);
+    const meta = this.#data.timerKeys.replaceIn(this.#meta(batch, origin));
     const isIdGone = batch.hasGeneratedId !== true && this.#data.isGone(batch.id, { offset, place: 'id' });
     const hasOtherLabels = meta !== batch.meta || isIdGone;
     if (hasOtherLabels) this.findings.touchLabels(batch);
@@ -259,13 +258,6 @@ export class Scrubber {
     const named = isNamed && batch.offset < this.last ? this.#data.everywhere.replace(key) : key;
     if (meta === given && old === undefined && (isNamed ? named === key : key === undefined)) return batch.meta;
     return { ...meta, erases: isNamed ? { ...rest, key: named } : rest };
-  }
-
-  #withoutTimerKey(meta: Meta, batch: AnyBatch, names: StoredNames): Meta {
-    const timerKey = timerKeyIn(batch.meta);
-    const timer = batch.changes.find(({ table, key }) => table === TIMERS_TABLE && key === timerKey)?.before;
-    if (timer === undefined || !isEventCopy(TIMERS_TABLE, timer)) return meta;
-    return withScrubbedTimerKey(meta, timer, this.copy(TIMERS_TABLE, timer, names));
   }
 
   #createSearch(): ByteSearch {

@@ -4,14 +4,40 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { isPlainObject } from '../../../codecs/values/plain-data.js';
 import type { Meta } from '../../../log/batch.js';
+import type { ErasurePlan } from '../targets/erasure-plan.js';
 import { ERASED_TEXT, lostTexts } from '../texts/old-texts.js';
 import { TextReplacer } from '../texts/text-replacer.js';
 
-/** A key without the texts that were erased from the `data` of a row. */
-export function scrubbedTimerKey(key: unknown, before: Row, after: Row): unknown {
-  if (key === undefined || before['data'] === after['data']) return key;
-  const texts = lostTexts(before['data'], after['data']).map((old) => ({ old, by: ERASED_TEXT }));
-  return new TextReplacer(texts).replace(key);
+/** The keys that an erasure changes. One version of a timer shows that, and it then holds for all of them. */
+export class TimerKeys {
+  readonly #replacements: Map<unknown, unknown>;
+
+  constructor(known: ErasurePlan['timerKeys']) {
+    this.#replacements = new Map(known);
+  }
+
+  get all(): NonNullable<ErasurePlan['timerKeys']> {
+    return [...this.#replacements];
+  }
+
+  /** Takes out of a key the texts that were erased from the `data` of a row. */
+  removeLostTexts(key: unknown, before: Row, after: Row): void {
+    if (key === undefined) return;
+    const replacement = withoutLostTexts(this.replace(key), before, after);
+    if (replacement !== key) this.#replacements.set(key, replacement);
+  }
+
+  replace(key: unknown): unknown {
+    return this.#replacements.get(key) ?? key;
+  }
+
+  /** Returns the same `meta` if its key stays. */
+  replaceIn(meta: Meta): Meta {
+    const key = this.#replacements.get(timerKeyIn(meta));
+    if (key === undefined) return meta;
+    const { timer } = meta;
+    return isPlainObject(timer) ? { ...meta, timer: { ...timer, key } } : { ...meta, parkedTimer: key };
+  }
 }
 
 /** The key of the timer that the batch with this `meta` has fired or parked. */
@@ -19,10 +45,8 @@ export function timerKeyIn({ timer, parkedTimer }: Meta): unknown {
   return isPlainObject(timer) ? timer['key'] : parkedTimer;
 }
 
-/** Applies `scrubbedTimerKey` to that key. Returns the same `meta` if it stays. */
-export function withScrubbedTimerKey(meta: Meta, before: Row, after: Row): Meta {
-  const key = scrubbedTimerKey(timerKeyIn(meta), before, after);
-  if (key === timerKeyIn(meta)) return meta;
-  const { timer } = meta;
-  return isPlainObject(timer) ? { ...meta, timer: { ...timer, key } } : { ...meta, parkedTimer: key };
+function withoutLostTexts(key: unknown, before: Row, after: Row): unknown {
+  if (before['data'] === after['data']) return key;
+  const texts = lostTexts(before['data'], after['data']).map((old) => ({ old, by: ERASED_TEXT }));
+  return new TextReplacer(texts).replace(key);
 }

@@ -54,6 +54,8 @@ export interface ErasurePlan {
   readonly touched?: readonly (readonly [input: string, offset: number])[];
   /** See `Scrubber`. */
   readonly ownBatches?: readonly number[];
+  /** See `TimerKeys`. */
+  readonly timerKeys?: readonly (readonly [old: unknown, by: unknown])[];
 }
 
 /** A plan with the offset of its batch. */

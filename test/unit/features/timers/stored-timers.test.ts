@@ -111,6 +111,25 @@ describe('stored timers', () => {
     store.check();
   });
 
+  it('lose a key in all their versions if one has its text in a declared field, also in a replica', async () => {
+    const Reminded = event(events.Reminded, { personal: { table: 'people', key: () => 'p', fields: { text: '' } } });
+    const definitions = { tables, events: { Reminded } };
+    const store = createStore({ ...definitions, timers: 'manual' });
+    const replica = openReplica(definitions);
+    store.changes().subscribe((batch) => replica.apply(batch));
+    for (const text of ['High Street', 'Mill Lane', 'Low Road']) {
+      store.transact((tx) => schedule(tx, 'Reminded', { text }, { at: 1, key: 'at Mill Lane', repeat: 1e9 }));
+      await store.fireTimers();
+    }
+    await store.erase({ table: 'people', key: 'p' });
+    for (const one of [store, replica.store]) {
+      expect(listTimers(one.now())).toMatchObject([{ key: 'at erased' }]);
+      const history = Array.from({ length: one.head }, (_, i) => [one.batch(i + 1), listTimers(one.asOf(i))]);
+      expect(JSON.stringify(history)).not.toContain('Mill');
+      one.check();
+    }
+  });
+
   it('need `events` for an erasure, and are not taken for a new type with the name of a dropped one', async () => {
     const options = { tables, log: new MemoryMedium().plan(), timers: 'manual', onError() {} } as const;
     const first = await openStore({ ...options, events });
