@@ -12,7 +12,6 @@ export type { Firing, MachineTimers } from '../features/state-machines/machine-t
 export type { OldEvents } from '../features/events/old-events.js';
 export type { CommandNames, CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { AnyBatch, AnyChange } from '../log/batch.js';
-export { isSameLog } from '../log/lineage.js';
 export { onAbort, unlessAborted } from '../platform/abort.js';
 export { detached } from '../platform/async-context.js';
 export { binarySearch } from '../platform/binary-search.js';

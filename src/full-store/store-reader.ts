@@ -2,7 +2,7 @@ import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import type { Kind } from '../codecs/schema-history/schema-history.js';
-import { traceEvent, traceName } from '../codecs/schema-history/trace-name.js';
+import { traceName } from '../codecs/schema-history/trace-name.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import { openStream, scanStream } from '../features/events/stream-methods.js';
 import type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
@@ -186,11 +186,10 @@ export class StoreReader<S extends Tables, E extends Events> extends CoreReader<
       schema,
       onError: settings.onError,
       whenErased: () => erasures.whenIdle(),
-      lastRestore: () => retained.lastRestore,
+      retainsAll: retained.archive?.retainsAll() ?? settings.keep === 'all',
+      findFloor: async () => await retained.archive?.findFloor(),
       trace: (kind: Kind, name: string, field?: string) =>
         schema.releases && traceName(schema.releases.of(schema), kind, name, field),
-      traceEvent: (id: string, fieldId?: string) =>
-        schema.releases && traceEvent(schema.releases.of(schema), id, fieldId),
     };
   }
 

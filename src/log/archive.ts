@@ -78,6 +78,10 @@ export interface Archive {
   readonly windowFloor: number;
   /** As far as they are known. */
   readonly sizes: { readonly bytes?: number; readonly disk?: DiskSpace };
+  /** False if the settings of the store, or the defaults of a log that it writes, limit the history. */
+  retainsAll(): boolean;
+  /** Updates `floor`, which another process may have moved. */
+  findFloor(): Promise<void>;
   reader(pacer: Pacer): BatchReader;
   /** The last batch at or before a time, here or in memory; may be one below the floor. @throws `OffsetCompacted` */
   offsetAt(time: number, pacer: Pacer): Steps<number>;

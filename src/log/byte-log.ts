@@ -66,8 +66,6 @@ export interface SnapshotStore extends ReadableSnapshotStore {
 
 /** Read access to a log. */
 export interface ReadableLog {
-  /** The id of the last reset, even if that kept the lineage. Undefined if the log has recorded none. */
-  readonly lastRestore?: string | undefined;
   /** The id of the log. It changes when entries that were visible may have been lost, and when the log is reset. */
   readonly lineage: string;
   /** The oldest readable entry; `head + 1` if there is none. */
@@ -82,6 +80,8 @@ export interface ReadableLog {
    * Default: that of the newest entry.
    */
   newestSchema?(): Promise<WrittenSchema | undefined>;
+  /** Updates `floor`, if other processes can remove entries unnoticed. */
+  findFloor?(): Promise<void>;
 }
 
 /** Read access to a log while another process writes it. The lineage is empty until the log exists. */

@@ -28,16 +28,7 @@ export function lineageAfterCrash(before: string, random: string): string {
   return rootOf(before) + random.slice(KEPT_DIGITS);
 }
 
-/**
- * True if two lineages differ only because of crashes.
- *
- * @example
- * ```ts
- * import { isSameLog } from 'memoir/internal';
- *
- * console.log(isSameLog('one', 'other')); // false
- * ```
- */
+/** True if two lineages differ only because of crashes. */
 export function isSameLog(one: string, other: string): boolean {
   return one === other || rootOf(one) === rootOf(other);
 }

@@ -9,8 +9,6 @@ import { compactedError, inFutureError } from './position.js';
 /** All batches that a store retains: the newest in memory, and older ones in the log outside the process. */
 export class RetainedLog implements ReadOnlyLog {
   readonly memory: MemoryLog;
-  /** The id of the last restore that has discarded the history, if one is known. It changes together with the state. */
-  lastRestore: string | undefined;
   #archive: Archive | undefined;
   /** For synchronous reads, so that consecutive calls profit from what it has read ahead. */
   #reader: BatchReader | undefined;

@@ -13,7 +13,7 @@ import type { State } from './stored-state.js';
 import { columnDefinition } from './table-changes.js';
 
 /** The state of the store that was read. */
-export type Staged = Pick<State, 'lineage' | 'offset' | 'at' | 'lastErasure' | 'lastRestore'>;
+export type Staged = Pick<State, 'lineage' | 'offset' | 'at' | 'lastErasure'>;
 
 /** Call its methods once each, in their order. */
 export class Comparison {
@@ -30,7 +30,6 @@ export class Comparison {
     const { store, layout } = this.#settings;
     for (const target of layout.targets) await this.#createStage(target);
     const { lineage, head, lastErasure } = store;
-    const lastRestore = this.#settings.lastRestore();
     const at = store.lastBatch()?.at;
     const view = store.asOf(head, { label: LABEL });
     try {
@@ -41,7 +40,7 @@ export class Comparison {
     } finally {
       view.close();
     }
-    return { lineage, offset: head, at, lastErasure, lastRestore };
+    return { lineage, offset: head, at, lastErasure };
   }
 
   /** Returns the first offset whose events the log still had. */
@@ -58,8 +57,7 @@ export class Comparison {
     return floor;
   }
 
-  /** @param eventsFrom mirrored events before this offset stay as they are */
-  async writeDifferences(eventsFrom: number): Promise<void> {
+  async writeDifferences(): Promise<void> {
     const { database, query } = this.#session;
     for (const [target, writer] of this.#writers) {
       await writer.flush();
@@ -68,9 +66,7 @@ export class Comparison {
       const columns = columnList(target);
       const rowOf = (alias: string): string => target.columns.map(({ name }) => `${alias}.${quote(name)}`).join();
       const isEqual = `s._key = m._key and (${rowOf('s')}) ${database.same} (${rowOf('m')})`;
-      const remove = `delete from ${table} as m where not exists (select 1 from ${stage} s where ${isEqual})`;
-      if (target.isEvent) await query(`${remove} and m._offset >= ${database.parameter(0)}`, [eventsFrom]);
-      else await query(remove);
+      await query(`delete from ${table} as m where not exists (select 1 from ${stage} s where ${isEqual})`);
       await platform.pause();
       // SQLite needs the `where` to parse the rest (https://sqlite.org/lang_upsert.html#parsing_ambiguity).
       const staged = `select ${columns} from ${stage} where true`;

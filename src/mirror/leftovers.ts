@@ -1,69 +1,34 @@
-// Keeps or removes the values of tables and columns that the layout does not use.
-//
-// Rows can be written again, so theirs go. Events may be only in the mirror, so theirs stay until the store deletes
-// data: by a drop, an erasure or a restore.
+// Empties the tables and removes the columns that the layout does not use.
 
 import { MemoirError } from '../entries/index.js';
 import { show } from '../entries/internal.js';
 import { attempt, type Session } from './databases/database.js';
+import type { Layout } from './layout/layout.js';
 import { quote } from './layout/names.js';
-import { idOf } from './origins.js';
-import type { MirrorSettings } from './settings.js';
 import type { Made, MadeTable } from './stored-state.js';
-
-export async function hasValues({ database, query }: Session, table: string, column: string): Promise<boolean> {
-  const rows = await query(`select '' from ${database.table(table)} where ${quote(column)} is not null limit 1`);
-  return rows.length > 0;
-}
 
 export class Leftovers {
   /** To report once the transaction has committed. */
   readonly warnings: MemoirError[] = [];
   readonly #session: Session;
-  readonly #settings: MirrorSettings;
-  readonly #setAside: ReadonlySet<string>;
+  readonly #layout: Layout;
 
-  /** @param setAside the names that this transaction has given to what was in the way */
-  constructor(session: Session, settings: MirrorSettings, setAside: ReadonlySet<string>) {
+  constructor(session: Session, layout: Layout) {
     this.#session = session;
-    this.#settings = settings;
-    this.#setAside = setAside;
+    this.#layout = layout;
   }
 
-  /** Returns the table as it is afterwards. @param keepsEvents false after an erasure or a restore */
-  async prune(table: MadeTable, keepsEvents: boolean): Promise<MadeTable> {
+  /** Returns the table as it is afterwards. */
+  async prune(table: MadeTable): Promise<MadeTable> {
     const { database, query } = this.#session;
-    const { layout, traceEvent } = this.#settings;
-    const target = layout.targets.find(({ name }) => name === table.name);
-    const keepsValues = keepsEvents && table.isEvent && traceEvent(idOf(table))?.isDropped !== true;
-    if (target === undefined && !keepsValues) {
+    const target = this.#layout.targets.find(({ name }) => name === table.name);
+    if (target === undefined) {
       await query(`delete from ${database.table(table.name)}`);
       return table;
     }
-    this.#reportIfSetAside(table, table);
-
-    const kept: Made[] = [];
-    for (const field of table.fields) {
-      const isUsed = target?.fields.some(({ name }) => name === field.name) ?? false;
-      if (isUsed || (keepsValues && (await this.#keepsColumn(table, field, target !== undefined)))) kept.push(field);
-    }
-    for (const field of kept) this.#reportIfSetAside(table, field);
-    const others = table.fields.filter((field) => !kept.includes(field));
-    return { ...table, fields: [...kept, ...(await this.#removeColumns(table, others))] };
-  }
-
-  async #keepsColumn(table: Made, field: Made, isTableUsed: boolean): Promise<boolean> {
-    const drops = this.#settings.traceEvent(idOf(table), idOf(field))?.drops ?? 0;
-    if (drops > (field.drops ?? 0)) return false;
-    return !isTableUsed || hasValues(this.#session, table.name, field.name);
-  }
-
-  #reportIfSetAside({ name: table }: Made, { name, source }: Made): void {
-    if (!this.#setAside.has(name)) return;
-    const message =
-      `${show(source)} has another type or meaning, so the mirror keeps its values in older events as ${show(name)}. ` +
-      'Views and indexes have followed them: define them again';
-    this.warnings.push(new MemoirError('SchemaIncompatible', message, { table }));
+    const used = table.fields.filter((field) => target.fields.some(({ name }) => name === field.name));
+    const others = table.fields.filter((field) => !used.includes(field));
+    return { ...table, fields: [...used, ...(await this.#removeColumns(table, others))] };
   }
 
   /** Returns those that it could only empty. */

@@ -11,6 +11,8 @@ export interface MirrorOptions<S extends Tables, E extends EventSchemas = NoEven
   readonly tables?: readonly (keyof S & string)[];
   /** The event types to mirror, each into a table of its own. */
   readonly events?: readonly (keyof E & string)[];
+  /** Accepts that events leave the mirror when they leave the log. Needed if the store limits its history. */
+  readonly expireEvents?: boolean;
   /** Tells apart several mirrors in one schema or SQLite file. Default: `default`. */
   readonly name?: string;
   /** Is put before the name of each table. Default: none. */
@@ -30,7 +32,8 @@ export interface Mirror extends AsyncDisposable {
   /** Why the last attempt to update the database has failed; undefined if it has succeeded. */
   readonly failure: MemoirError | undefined;
   /**
-   * Resolves when the database has all batches and erasures that the store had at the call.
+   * Resolves when the database has all batches and erasures that the store had at the call, and no event that
+   * the log had dropped.
    *
    * @throws (rejects) the error of an attempt that fails, after which the mirror goes on trying; `StoreClosed`
    */

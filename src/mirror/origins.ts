@@ -7,12 +7,7 @@ import type { Made } from './stored-state.js';
 type Match = (made: Made, wanted: Made) => boolean;
 
 export function originOf({ name, source, aliases }: Pick<Target, 'name' | 'source' | 'aliases'>, trace?: Trace): Made {
-  return { name, source, aliases, ids: trace?.ids, drops: trace?.drops };
-}
-
-/** Its id in the schema history. An id is the name, unless the history says otherwise. */
-export function idOf({ ids, source, name }: Made): string {
-  return ids?.[0] ?? source ?? name;
+  return { name, source, aliases, ids: trace?.ids };
 }
 
 /** Gives each wanted table or column the one that has its values, or else the one that has its name. */
@@ -38,13 +33,8 @@ export function isFormer(made: Made, wanted: Made): boolean {
 }
 
 /** True if the store has dropped what `made` contains, and uses its name again. */
-export function isReplaced(made: Made, wanted: Made): boolean {
+function isReplaced(made: Made, wanted: Made): boolean {
   return made.ids !== undefined && wanted.ids !== undefined && !overlap(made.ids, wanted.ids);
-}
-
-/** True if the store has dropped the field of a column, or one within it. */
-export function hasDroppedValues(made: Made, wanted: Made): boolean {
-  return isReplaced(made, wanted) || (wanted.drops ?? 0) > (made.drops ?? Infinity);
 }
 
 function namesOf({ source, aliases = [] }: Made): readonly string[] {

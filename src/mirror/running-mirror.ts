@@ -116,7 +116,7 @@ export class RunningMirror implements Mirror {
   async #update(waiters: ReadonlySet<Waiter>): Promise<void> {
     const resets = this.#resets;
     try {
-      const update = await this.#transact(resets > 0);
+      const update = await this.#transactFromFloor(resets > 0);
       const { state, warnings = [] } = update;
       this.#updater.onCommitted(update);
       this.#resets -= resets;
@@ -135,6 +135,21 @@ export class RunningMirror implements Mirror {
       if (this.#closing !== undefined || this.#resets > resets) return;
       if (error instanceof MemoirError && error.code === 'StoreClosed') void this.close();
       else this.#fail(error, waiters);
+    }
+  }
+
+  /** Starts again if the log drops batches that the transaction was about to read. */
+  async #transactFromFloor(wasReset: boolean): Promise<Update> {
+    const { store, layout, findFloor } = this.#settings;
+    if (layout.events.size > 0) await findFloor();
+    for (;;) {
+      const floor = store.retainedFrom;
+      try {
+        return await this.#transact(wasReset);
+      } catch (error) {
+        const isCompacted = error instanceof MemoirError && error.code === 'OffsetCompacted';
+        if (!isCompacted || store.retainedFrom <= floor) throw error;
+      }
     }
   }
 

@@ -14,8 +14,6 @@ export type Source = ReadableStore<Tables, EventSchemas> & { sync?(): Promise<vo
 /** What the schema history of the store says of a name: see its `NameTrace`. */
 export interface Trace {
   readonly ids: readonly string[];
-  readonly isDropped: boolean;
-  readonly drops: number;
   readonly changes: string;
 }
 
@@ -31,19 +29,18 @@ export interface MirrorSettings {
   readonly onError: (error: MemoirError) => unknown;
   /** Resolves when the batches no longer have the values of the store's `lastErasure`. */
   readonly whenErased: () => Promise<void>;
-  /** The id of the last restore that the store knows of. */
-  readonly lastRestore: () => string | undefined;
+  /** Updates the store's `retainedFrom`, which another process may have moved. */
+  readonly findFloor: () => Promise<void>;
   /** Undefined for a store without a schema history. */
   readonly trace: (target: Target, field?: string) => Trace | undefined;
-  /** The same by ids, for events that the release need not define. */
-  readonly traceEvent: (id: string, fieldId?: string) => Trace | undefined;
 }
 
 type AnyOptions = Readonly<MirrorOptions<Tables, EventSchemas>>;
 
 const SETUP = Symbol.for('memoir.setup');
 
-interface Setup extends Pick<MirrorSettings, 'onError' | 'whenErased' | 'lastRestore' | 'traceEvent'> {
+interface Setup extends Pick<MirrorSettings, 'onError' | 'whenErased' | 'findFloor'> {
+  readonly retainsAll: boolean;
   readonly schema: CurrentSchema;
   trace(kind: 'tables' | 'events', name: string, field?: string): Trace | undefined;
 }
@@ -52,7 +49,18 @@ interface WithSetup {
   [SETUP]?(): Setup;
 }
 
-const OPTIONS = ['postgres', 'sqlite', 'tables', 'events', 'name', 'prefix', 'schema', 'timeoutMs', 'onError'];
+const OPTIONS = [
+  'postgres',
+  'sqlite',
+  'tables',
+  'events',
+  'expireEvents',
+  'name',
+  'prefix',
+  'schema',
+  'timeoutMs',
+  'onError',
+];
 const TIMEOUT_MS_MAX = 3_600_000;
 
 /** @throws `OptionInvalid` */
@@ -72,26 +80,24 @@ export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSetti
   const tables = chosen('tables', visible, options.tables);
   const events = chosen('events', setup.schema.events ?? [], options.events);
   if (tables.length + events.length === 0) throw invalid('give the names of `tables`, of `events`, or of both');
+  checkExpiry(options, events.length > 0 && !setup.retainsAll);
   const layout = layoutOf(tables, events, prefix);
   const mark = `memoir_mirror_${digestOfText(name)}`;
   const database = databaseOf(options, timeoutMs);
-  const { whenErased, lastRestore, traceEvent } = setup;
+  const { whenErased, findFloor } = setup;
   const trace: MirrorSettings['trace'] = (target, field) =>
     setup.trace(target.isEvent ? 'events' : 'tables', target.source, field);
-  return {
-    store: source,
-    database,
-    layout,
-    name,
-    mark,
-    timeoutMs,
-    onError,
-    prefix,
-    whenErased,
-    lastRestore,
-    trace,
-    traceEvent,
-  };
+  return { store: source, database, layout, name, mark, timeoutMs, onError, prefix, whenErased, findFloor, trace };
+}
+
+function checkExpiry({ expireEvents = false }: AnyOptions, losesEvents: boolean): void {
+  if (typeof expireEvents !== 'boolean') throw invalid(`expireEvents must be true or false, got ${show(expireEvents)}`);
+  if (expireEvents || !losesEvents) return;
+  throw invalid(
+    'this store limits its history, and events that leave its log leave the mirror, too. To accept that, pass ' +
+      "`expireEvents: true`. For an archive, give the store `retain: 'all'` (in memory, `keep: 'all'`), or write a " +
+      'named consumer',
+  );
 }
 
 function chosen<A extends { readonly name: string }>(option: string, all: readonly A[], names: unknown = []): A[] {

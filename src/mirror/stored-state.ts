@@ -15,7 +15,6 @@ export interface Made {
   readonly aliases?: readonly string[];
   /** From its trace, if the store has a schema history. */
   readonly ids?: readonly string[] | undefined;
-  readonly drops?: number | undefined;
 }
 
 export interface MadeTable extends Made {
@@ -28,7 +27,8 @@ export interface State extends Position {
   /** The time of the batch at `offset`. It reveals a log that went back and grew again under the same lineage. */
   readonly at: number | undefined;
   readonly lastErasure: number;
-  readonly lastRestore: string | undefined;
+  /** The tables have the events of the batches from this offset on. */
+  readonly floor: number;
   /** A digest of the traces. It reveals releases that came and went while the mirror was stopped. */
   readonly releases: string;
   /** That of the layout. */

@@ -3,15 +3,14 @@
 // Invariants:
 // - Only tables with the mirror's mark are changed.
 // - Tables are altered in place and never dropped, so users' views, indexes and grants stay.
-// - Events lose only values that the store has dropped. What is in the way gets another name: see leftovers.ts.
+// - A comparison follows and writes all values, so none has to be preserved.
 
 import { platform } from '../entries/internal.js';
 import type { Database, Relation, Session } from './databases/database.js';
 import type { Column } from './layout/columns.js';
 import type { Target } from './layout/layout.js';
 import { quote, substitute } from './layout/names.js';
-import { hasValues } from './leftovers.js';
-import { hasDroppedValues, isFormer, isReplaced, originOf, pair } from './origins.js';
+import { isFormer, originOf, pair } from './origins.js';
 import type { MirrorSettings } from './settings.js';
 import { foreignTableError, markConstraint, type Made, type MadeTable } from './stored-state.js';
 
@@ -22,8 +21,6 @@ export function columnDefinition(database: Database, { name, kind }: Column): st
 }
 
 export class TableChanges {
-  /** The new names of the tables and columns that were in the way. */
-  readonly setAside = new Set<string>();
   readonly #session: Session;
   readonly #settings: MirrorSettings;
 
@@ -86,7 +83,6 @@ export class TableChanges {
       const origin = wanted[i]!;
       const made = pairs.get(origin);
       if (made === undefined) await this.#create(target);
-      else if (isReplaced(made, origin)) await query(`delete from ${database.table(target.name)}`);
       after.push({ ...origin, fields: await this.#changeColumns(target, made?.fields ?? []) });
     }
     return [...after, ...unused];
@@ -98,6 +94,8 @@ export class TableChanges {
       ...target.columns.map((column) => columnDefinition(database, column)),
       // PostgreSQL would name the index `users_pkey`, which another table may need.
       `constraint memoir_key_${platform.lineage()} primary key (_key)`,
+      // Its index finds the events that the log has dropped.
+      ...(target.isEvent ? [`constraint memoir_order_${platform.lineage()} unique (_offset, _index)`] : []),
       markConstraint(this.#settings.mark),
     ];
     await query(`create table ${database.table(target.name)} (${parts.join(', ')})`);
@@ -109,11 +107,7 @@ export class TableChanges {
     const rename: Rename = (from, to) => query(`alter table ${table} rename column ${quote(from)} to ${quote(to)}`);
     const fields = target.fields.map((field) => originOf(field, this.#settings.trace(target, field.source)));
     const unrecorded = this.#existing(this.#without(fields, before), (await this.#inspect(target.name))!);
-    const { pairs, unused } = await this.#rename([...before, ...unrecorded], fields, rename);
-    // The comparison does not reach the events that only the mirror has.
-    for (const [field, made] of target.isEvent ? pairs : []) {
-      if (hasDroppedValues(made, field)) await query(`update ${table} set ${quote(field.name)} = null`);
-    }
+    const { unused } = await this.#rename([...before, ...unrecorded], fields, rename);
 
     const { columns: types } = (await this.#inspect(target.name))!;
     for (const column of target.columns) {
@@ -122,8 +116,7 @@ export class TableChanges {
       const to = database.types[column.kind].sql;
       if (from === to) continue;
       if (from !== undefined) {
-        const isLossless = target.isEvent && (await hasValues(this.#session, target.name, name));
-        if (await database.changeType(query, { table, column: quote(name), from, to, isLossless })) continue;
+        if (await database.changeType(query, { table, column: quote(name), from, to })) continue;
         const field = fields.find((one) => one.name === name) ?? { name, source: name };
         unused.push(await this.#moveAside(field, rename));
       }
@@ -154,7 +147,6 @@ export class TableChanges {
   async #moveAside<A extends Made>(made: A, rename: Rename): Promise<A> {
     const name = substitute(made.name, platform.lineage());
     await rename(made.name, name);
-    this.setAside.add(name);
     return { ...made, name };
   }
 

@@ -3,18 +3,17 @@
 // Invariants:
 // - The transaction takes the mirror's lock, reads the stored state, and writes rows and the new state together. What
 //   it writes follows from the stored state, so a crash, a lost answer or a second process repeats and skips nothing.
-// - After each commit, the tables show one state of the store.
+// - After each commit, the tables show one state of the store, and the events that its log retains.
 // - Batches are applied only to the state before them. In any doubt, everything is compared.
 // - A process whose store lags does not take the mirror back.
 
 import { MemoirError } from '../entries/index.js';
-import { isSameLog, platform, show } from '../entries/internal.js';
+import { platform, show } from '../entries/internal.js';
 import { digestOfText } from '../protocol/definitions.js';
 import { applyBatches } from './apply-batches.js';
 import { Comparison } from './comparison.js';
 import type { Session } from './databases/database.js';
 import { Leftovers } from './leftovers.js';
-import { idOf } from './origins.js';
 import { readBatches } from './read-batches.js';
 import type { MirrorSettings } from './settings.js';
 import { readState, writeState, type MadeTable, type State } from './stored-state.js';
@@ -42,17 +41,18 @@ export class Updater {
 
   /** @param wasReset true if the state of the store was replaced since the last update */
   async update(session: Session, wasReset: boolean): Promise<Update> {
-    const { store, name, lastRestore } = this.#settings;
+    const { store, name } = this.#settings;
     const state = await readState(session, name);
     if (state !== undefined) {
       // Another process may know more of a shared log.
-      if (state.lineage !== store.lineage || state.offset > store.head || state.lastRestore !== lastRestore())
+      if (state.lineage !== store.lineage || state.offset > store.head || state.floor > store.retainedFrom)
         await store.sync?.();
       if (this.#leavesToOther(state)) return { state, warnings: this.#takeoverWarnings(state), standsBy: true };
     }
     const update = await this.#write(session, state, wasReset);
-    if (update.state !== state) await writeState(session, name, update.state);
-    return update;
+    const after = await this.#expireEvents(session, update.state);
+    if (after !== state) await writeState(session, name, after);
+    return { ...update, state: after };
   }
 
   onCommitted({ state, standsBy = false }: Update): void {
@@ -90,75 +90,63 @@ export class Updater {
   }
 
   async #write(session: Session, state: State | undefined, wasReset: boolean): Promise<Update> {
-    const { store, layout, lastRestore } = this.#settings;
-    const isInHistory = state !== undefined && (await this.#isInHistory(state));
+    const { store, layout } = this.#settings;
     const canContinue =
-      isInHistory &&
+      state !== undefined &&
       !wasReset &&
       state.digest === layout.digest &&
       (await new TableChanges(session, this.#settings).isIntact()) &&
-      state.lineage === store.lineage &&
+      (await this.#isInHistory(state)) &&
       state.lastErasure === store.lastErasure &&
-      !isRestoredSince(state, lastRestore()) &&
-      state.releases === this.#releases(state.tables) &&
-      state.offset + 1 >= store.retainedFrom;
-    if (!canContinue) return this.#compare(session, state, isInHistory);
+      state.releases === this.#releases() &&
+      // Only at the start: processes whose floors differ would delete and copy the same events in turns.
+      (this.#own !== undefined || state.floor <= store.retainedFrom);
+    if (!canContinue) return this.#compare(session, state);
     return { state: state.offset === store.head ? state : await applyBatches(session, this.#settings, state) };
   }
 
-  #releases(tables: readonly MadeTable[]): string {
-    const { layout, trace, traceEvent } = this.#settings;
-    const used = layout.targets.map((target) => trace(target));
-    const unused = tables.filter(({ name, isEvent }) => isEvent && !layout.targets.some((one) => one.name === name));
-    const traces = [...used, ...unused.map((table) => traceEvent(idOf(table)))];
-    return digestOfText(traces.map((one) => one?.changes).join());
+  /** Deletes the events of the batches that the log has dropped. */
+  async #expireEvents({ database, query }: Session, state: State): Promise<State> {
+    const { store, layout } = this.#settings;
+    const floor = Math.min(store.retainedFrom, state.offset + 1);
+    if (layout.events.size === 0 || floor <= state.floor) return state;
+    for (const { name } of layout.events.values())
+      await query(`delete from ${database.table(name)} where _offset < ${database.parameter(0)}`, [floor]);
+    return { ...state, floor };
   }
 
-  /** False if the state is known not to be one of the store's past. */
+  #releases(): string {
+    const { layout, trace } = this.#settings;
+    return digestOfText(layout.targets.map((target) => trace(target)?.changes).join());
+  }
+
+  /** True if the retained batches lead from the state to that of the store. */
   async #isInHistory(state: State): Promise<boolean> {
     const { store } = this.#settings;
-    // A crash can take only the newest batches of a log.
-    if (state.lineage !== store.lineage) return isSameLog(state.lineage, store.lineage);
-    if (state.offset >= store.head) return state.offset === store.head && state.at === store.lastBatch()?.at;
-    if (state.offset < store.retainedFrom) return true;
+    if (state.lineage !== store.lineage || state.offset > store.head) return false;
+    // A restore may have put other rows at this offset. Only a mirror that was running would have been told.
+    if (state.offset < store.retainedFrom) return state.offset + 1 === store.retainedFrom && this.#own !== undefined;
+    if (state.offset === store.head) return state.at === store.lastBatch()?.at;
     for await (const { at } of readBatches(store, state.offset, state)) if (at !== state.at) return false;
     return true;
   }
 
-  async #compare(session: Session, before: State | undefined, isInHistory: boolean): Promise<Update> {
-    const { layout, name } = this.#settings;
+  async #compare(session: Session, before: State | undefined): Promise<Update> {
+    const { layout } = this.#settings;
     const changes = new TableChanges(session, this.#settings);
-    // First, so that a release that arrives meanwhile causes another comparison. So does a renamed table of events.
-    const releases = this.#releases(before?.tables ?? []);
+    // First, so that a release that arrives meanwhile causes another comparison.
+    const releases = this.#releases();
     const made = await changes.apply(before?.tables ?? (await changes.reclaim()));
     const comparison = new Comparison(session, this.#settings);
     const staged = await comparison.stageRows();
     const floor = await comparison.stageEvents(staged);
-    const isSameHistory = before !== undefined && isInHistory && isSameLog(before.lineage, staged.lineage);
-    // Nothing tells which of the events that the log has dropped contain erased values.
-    const keepsOldEvents =
-      isSameHistory && before.lastErasure === staged.lastErasure && !isRestoredSince(before, staged.lastRestore);
-    await comparison.writeDifferences(keepsOldEvents ? floor : 0);
-    const leftovers = new Leftovers(session, this.#settings, changes.setAside);
+    await comparison.writeDifferences();
+    const leftovers = new Leftovers(session, layout);
     const tables: MadeTable[] = [];
-    for (const table of made) tables.push(await leftovers.prune(table, keepsOldEvents));
+    for (const table of made) tables.push(await leftovers.prune(table));
 
-    const warnings = [...leftovers.warnings];
-    if (isSameHistory && before.offset + 1 < floor) warnings.push(missedEventsError(name, before.offset + 1, floor));
     const generation = (before?.generation ?? 0) + 1;
-    const lastRestore = staged.lastRestore ?? before?.lastRestore;
-    return { state: { ...staged, lastRestore, releases, digest: layout.digest, generation, tables }, warnings };
+    const state = { ...staged, floor, releases, digest: layout.digest, generation, tables };
+    return { state, warnings: leftovers.warnings };
   }
-}
-
-/** A restore of a store into itself keeps the lineage, and is how values leave a log that cannot be rewritten. */
-function isRestoredSince(state: State, lastRestore: string | undefined): boolean {
-  return lastRestore !== undefined && lastRestore !== state.lastRestore;
-}
-
-function missedEventsError(name: string, requested: number, floor: number): MemoirError {
-  const message =
-    `the mirror ${show(name)} lacks the events of batches ${requested} to ${floor - 1}, which the log removed before ` +
-    'they were mirrored: raise `keep` or `retain`';
-  return new MemoirError('OffsetCompacted', message, { requested, floor });
 }

@@ -47,6 +47,8 @@ export class LogArchive implements Archive, StoredBatches {
   /** As of the last check. */
   diskSpace: DiskSpace | undefined;
   whenStable: () => Promise<void> = () => Promise.resolve();
+  /** A writer replaces it, since it also knows the defaults of its log. */
+  retainsAll = (): boolean => (this.#parts.settings.retain ?? 'all') === 'all';
   readonly #parts: FullParts;
   /** The oldest batch that recovery loaded. */
   readonly #loadedFrom: number;
@@ -93,6 +95,10 @@ export class LogArchive implements Archive, StoredBatches {
     return compactedBefore <= floor
       ? floor
       : Math.max(floor, Math.min(compactedBefore, this.#parts.retention.oldestUnread));
+  }
+
+  async findFloor(): Promise<void> {
+    await this.log.findFloor?.();
   }
 
   get isSync(): boolean {

@@ -33,6 +33,7 @@ export class LogRetention {
     const { archive, log } = parts;
     const { settings } = parts.parts;
     this.#parts = parts;
+    archive.retainsAll = () => this.#limit === 'all';
     this.#disk = new DiskWatch(archive, log, settings.onError);
     if (typeof settings.retain === 'object' && settings.retain.bytes !== undefined && !archive.isSync)
       throw invalidDefinition('retain.bytes', 'works with `fileLog` only: use batches or ageMs for this log');

@@ -40,7 +40,6 @@ export async function followLog(settings: FullSettings, open: OpenLog): Promise<
       allMetadata: [new StoredMetadata(settings.idWindow, settings.stateHash)],
       createCommitter: ({ log, feed, retention }) => (committer = new MemoryCommitter(log, feed, retention)),
     });
-    recovered.parts.retained.lastRestore = source.lastRestore;
     return new LogFollower(recovered, committer!, source, open);
   });
 }
@@ -192,7 +191,6 @@ export class LogFollower {
       this.#source = source;
       if (this.#isOver()) return await source.close();
       this.archive.use(source);
-      this.parts.retained.lastRestore = source.lastRestore;
       if (same !== undefined) replaceHistory(this.parts, state, same.history);
       else replaceState(this.parts, state, source.lineage, isReplaced);
     });

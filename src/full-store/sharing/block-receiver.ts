@@ -245,7 +245,6 @@ export class BlockReceiver {
     log.moveTo(newest);
     queue.takeBack(() => new LogMoved(newest.index));
     const end = isErased ? parts.erasures.begin(FOREIGN_ERASURE) : undefined;
-    parts.retained.lastRestore = log.lastRestore;
     replaceState(parts, state, log.lineage, !continues(newest, before));
     end?.(true);
     this.reloads++;

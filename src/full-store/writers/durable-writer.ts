@@ -66,7 +66,6 @@ export class DurableWriter implements FullWriter {
     this.readOlder = (last) => archive.readOlder(last);
     archive.whenStable = () => this.whenStable();
     parts.feed.add(new ClockCheck(parts));
-    parts.retained.lastRestore = durableLog.lastRestore;
     parts.writes.syncs = durableLog.syncs;
     queue.onAppended = (batches, bytes) => this.#appended(batches, bytes);
     durableLog.onFailure((error) => {
@@ -191,7 +190,6 @@ export class DurableWriter implements FullWriter {
     try {
       await restoring.whenLoaded((loaded) => {
         this.#queue.discardPending();
-        this.#parts.retained.lastRestore = this.#durableLog.lastRestore ?? platform.lineage();
         replaceState(this.#parts, loaded, lineage);
       });
     } catch (cause) {

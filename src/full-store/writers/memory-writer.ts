@@ -64,11 +64,7 @@ export class MemoryWriter implements FullWriter {
   async restore(given: Uint8Array | VerifiedSnapshot, options: RestoreOptions): Promise<void> {
     return this.#restores.run(async () => {
       const restoring = await SnapshotRestore.prepare(this.#parts, given, options, true);
-      await restoring.whenLoaded((loaded) => {
-        replaceState(this.#parts, loaded, restoring.lineage);
-        // A state machine restores snapshots to catch up.
-        if (this.#parts.settings.machine === undefined) this.#parts.retained.lastRestore = platform.lineage();
-      });
+      await restoring.whenLoaded((loaded) => replaceState(this.#parts, loaded, restoring.lineage));
     });
   }
 

@@ -47,11 +47,6 @@ export class BlockReader implements ReadableLog {
     return this.newest?.lineage ?? '';
   }
 
-  get lastRestore(): string | undefined {
-    const generation = this.newest?.generation;
-    return generation === '0' ? undefined : generation;
-  }
-
   get head(): number {
     return this.newest?.head ?? 0;
   }
@@ -134,9 +129,13 @@ export class BlockReader implements ReadableLog {
   async findFloor(): Promise<void> {
     while (this.newest !== undefined) {
       const { first } = await this.#store.range();
-      const index = Math.max(first, this.newest.start);
+      const { start } = this.newest;
+      const index = Math.max(first, start);
       try {
-        this.#floor = firstOffset(await readBlock(this.#store, index));
+        const oldest = await readBlock(this.#store, index);
+        // The log was restored in the meantime.
+        if ((this.newest as Block | undefined)?.start !== start) continue;
+        this.#floor = firstOffset(oldest);
         this.#firstIndex = index;
         return;
       } catch (error) {

@@ -24,8 +24,6 @@ export interface TypeChange {
   readonly column: string;
   readonly from: string;
   readonly to: string;
-  /** True if no value may be lost or rounded. */
-  readonly isLossless: boolean;
 }
 
 /** All that differs between PostgreSQL and SQLite. */
@@ -50,7 +48,7 @@ export interface Database {
   markedTables(query: Query, mark: string): Promise<string[]>;
   /** The names of the indexes of a table. */
   indexes(query: Query, table: string): Promise<string[]>;
-  /** Lets a column hold another type, and keeps its indexes. False if it cannot. */
+  /** Lets a column hold another type, and keeps its indexes, but not its values. False if it cannot. */
   changeType(query: Query, change: TypeChange): Promise<boolean>;
   /** Call when no transaction is open. The user's pool or connection stays open. */
   close(): void;

@@ -126,17 +126,8 @@ export class Postgres implements Database {
     return rows.map((row) => row['name']!);
   }
 
-  async changeType(query: Query, { table, column, from, to, isLossless }: TypeChange): Promise<boolean> {
-    const alter = `alter table ${table} alter column ${column} type ${to} using`;
-    const converted = to === 'jsonb' ? `to_jsonb(${column})` : `${column}::${to}`;
-    if (isLossless && to !== 'jsonb') {
-      const convertsBack = `${converted}::${from} is not distinct from ${column}`;
-      if (!(await attempt(query, `alter table ${table} add constraint memoir_cast check (${convertsBack})`)))
-        return false;
-      await query(`alter table ${table} drop constraint memoir_cast`);
-    }
-    if (await attempt(query, `${alter} ${converted}`)) return true;
-    return !isLossless && attempt(query, `${alter} null`);
+  changeType(query: Query, { table, column, to }: TypeChange): Promise<boolean> {
+    return attempt(query, `alter table ${table} alter column ${column} type ${to} using null`);
   }
 
   close(): void {

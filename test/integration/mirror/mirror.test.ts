@@ -6,24 +6,15 @@ import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import * as z from 'zod';
 
-import {
-  bytes,
-  createStore,
-  date,
-  openReplica,
-  openStore,
-  readSnapshot,
-  table,
-  type ReadableStore,
-  type Transaction,
-} from '../../../src/entries/index.js';
+import { bytes, createStore, date, openReplica, openStore, readSnapshot, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { postgresLog } from '../../../src/entries/log-postgres.js';
 import { mirror } from '../../../src/entries/mirror.js';
 import { openSqliteFile } from '../../support/mirror/sqlite-file.js';
 import { PgBouncer, PostgresServer } from '../../support/databases/postgres-server.js';
 import { ALL, bank } from '../../support/mirror/bank.js';
-import { mirrorSite, type MirrorSite } from '../../support/mirror/mirror-site.js';
+import { expectEqual, pay, storeWith } from '../../support/mirror/bank-stores.js';
+import { mirrorSite } from '../../support/mirror/mirror-site.js';
 import { TestProcesses } from '../../support/processes/test-processes.js';
 import { TestRandom } from '../../support/random/test-random.js';
 
@@ -36,33 +27,6 @@ beforeAll(async () => {
   processes = await TestProcesses.open('test/support/processes/mirror-process.ts');
 }, 60_000);
 afterAll(() => Promise.all([server.stop(), processes.remove()]));
-
-const pay =
-  (id: string, cents = 1) =>
-  (tx: Transaction<typeof bank.tables, typeof bank.events>) => {
-    tx.users.put({ id, email: `${id}@example.org`, cents });
-    tx.emit('Paid', { by: `${id}@example.org`, cents }, { stream: 'till' });
-  };
-
-function storeWith(...ids: string[]) {
-  const store = createStore(bank);
-  for (const id of ids) store.transact(pay(id));
-  return store;
-}
-
-async function expectEqual(
-  site: MirrorSite,
-  store: ReadableStore<typeof bank.tables, typeof bank.events>,
-  to = store.head,
-) {
-  using view = store.asOf(to);
-  const users = [...view.users.scan()].map(({ id, email, cents }) => `${id}|${email}|${cents}`);
-  expect(await site.sql('select id, email, cents from users')).toEqual(users.toSorted());
-  const events: string[] = [];
-  for (let offset = store.floor; offset <= to; offset++)
-    events.push(...store.batch(offset).events.map(({ data }) => `${offset}|${data.by}|${data.cents}`));
-  expect(await site.sql('select _offset, "by", cents from "Paid"')).toEqual(events.toSorted());
-}
 
 describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
   const isPostgres = kind === 'PostgreSQL';
@@ -89,7 +53,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     expect(site.errors).toEqual([]);
   });
 
-  it('writes only the differences after a missed erasure, and deletes events that it cannot check', async () => {
+  it('writes only the differences after a missed erasure', async () => {
     const site = newSite();
     const store = storeWith('ada', 'bob', 'ada');
     await site.once(store, ALL);
@@ -102,7 +66,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     expect(await site.sql('select _offset, "by" from "Paid"')).toEqual(['2|bob@example.org', '3|erased']);
   });
 
-  it('catches up from below the floor, keeps its events, and reports the missing ones', async () => {
+  it('catches up from below the floor', async () => {
     const site = newSite();
     const store = storeWith('ada');
     await site.once(store, ALL);
@@ -110,8 +74,8 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     store.compact(3);
     await site.once(store, ALL);
     expect(await site.sql('select id from users')).toEqual(['ada', 'bob', 'cy']);
-    expect(await site.sql('select _offset from "Paid"')).toEqual(['1', '3']);
-    expect(site.errors).toMatchObject([{ code: 'OffsetCompacted', requested: 2, floor: 3 }]);
+    expect(await site.sql('select _offset from "Paid"')).toEqual(['3']);
+    expect(site.errors).toEqual([]);
   });
 
   it('follows a restore, and gives way to a store with another log', async () => {
@@ -195,17 +159,17 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     const snapshot = await readSnapshot(await before.snapshot().toBytes());
     await site.once(createStore({ ...bank, tables: { users }, snapshot, lineage: before.lineage }), ALL);
     expect(await site.sql('select * from users')).toEqual(['ada|["ada"]|4']);
-    expect(await site.sql('select _offset from "Paid"')).toEqual(['1']);
+    expect(await site.sql('select _offset from "Paid"')).toEqual([]);
   });
 
-  it('stands by for another release, which keeps its events, and takes over when that has stopped', async () => {
+  it('stands by for another release, and takes over when that has stopped', async () => {
     const site = newSite();
     const store = storeWith('ada');
     const old = site.start(store, { ...ALL, timeoutMs: isPostgres ? 2000 : 10 });
     await old.sync();
     await site.once(store, { tables: ['users'] });
     await old.sync();
-    expect(await site.sql('select _offset from "Paid"')).toEqual(['1']);
+    expect(await site.sql('select _offset from "Paid"')).toEqual([]);
     expect(site.errors).toMatchObject([{ code: 'Conflict' }]);
     store.transact(pay('bob'));
     await old.sync();
@@ -391,9 +355,13 @@ describe('a mirror', () => {
     [{ sqlite: undefined, postgres: 'postgres://' }, /must be a Pool/],
     [{ schema: 'a' }, /no schemas/],
     [{ name: '\0' }, /name must be/],
+    [{ expireEvents: 1 }, /expireEvents must be/],
+    [{ expireEvents: undefined }, /limits its history.*named consumer/],
     [{ timeoutMs: 0 }, /timeoutMs/],
     [{ table: [] }, /no option/],
   ])('refuses %o', (options, message) => {
-    expect(() => mirror(storeWith(), { sqlite: openSqliteFile(), ...ALL, ...(options as object) })).toThrow(message);
+    expect(() =>
+      mirror(storeWith(), { sqlite: openSqliteFile(), ...ALL, expireEvents: true, ...(options as object) }),
+    ).toThrow(message);
   });
 });

@@ -32,12 +32,11 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
   const people = table(id.extend({ mail: text }), { primaryKey: 'id', aliases: ['users'], ...renamed });
   const EMAILS = 'select email from report union all select email from "Joined" union all select email from "Left"';
 
-  /** A row under a view, and two events that only the mirror has. */
+  /** A row under a view, and two events. */
   async function mirrored(isShared = false) {
     const site = newSite();
     const name = `log${crypto.randomUUID().slice(0, 8)}`;
     const options = () => ({
-      keep: { batches: 2 },
       log: isShared ? postgresLog({ connectionString: server.url, name }) : fileLog({ dir: join(dir, name) }),
     });
     await using store = await openStore({ ...first, ...options() });
@@ -75,8 +74,12 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
     expect(await site.sql(EMAILS)).toEqual(['null', 'null']);
   });
 
-  it.each(['running', 'stopped'])('deletes its events after a restore into itself, while %s', async (state) => {
-    const { site, options } = await mirrored(state === 'stopped');
+  it.each([
+    ['running', 'a folder'],
+    ['stopped', 'a folder'],
+    ['stopped', 'a shared log'],
+  ])('deletes its events after a restore into itself, while %s, of %s', async (state, log) => {
+    const { site, options } = await mirrored(log === 'a shared log');
     const restored = await openStore({ ...first, ...options() });
     const copy = state === 'running' ? site.start(restored, chosen) : undefined;
     await copy?.sync();
@@ -99,63 +102,62 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
     expect(await site.sql('select email from saved')).toEqual(['row']);
   });
 
-  describe('with events that it cannot write again', () => {
+  describe('with new fields and event types', () => {
     const older = { A: z.object({ a: text }) };
     const newer = { A: z.object({ a: text, b: text }), B: z.object({ b: text }) };
     const VALUES = 'select b from "A" union all select b from "B"';
 
-    /** The log has lost the events with '1.50', and still has those with 'new'. */
     async function deployed() {
       const site = newSite();
       const path = join(dir, crypto.randomUUID());
       const open = <E extends EventSchemas>(events: E, drop: string[] = []) =>
-        openStore({ tables: { users }, events, drop, keep: { batches: 2 }, log: fileLog({ dir: path }) });
+        openStore({ tables: { users }, events, drop, log: fileLog({ dir: path }) });
       async function deploy(events: EventSchemas, drop: string[] = []): Promise<void> {
         await using next = await open(events, drop);
         await site.once(next, { events: Object.keys(events) });
       }
       await deploy(older);
       await using store = await open(newer);
-      for (const b of ['1.50', '', '', '', 'new']) {
+      for (const b of ['1.50', 'new']) {
         await store.transact((tx) => {
-          tx.users.put({ id: 'ada', email: String(store.head) });
-          if (b === '') return;
           tx.emit('A', { a: 'a', b });
           tx.emit('B', { b });
         });
         await site.once(store, { events: ['A', 'B'] });
       }
-      return { site, open, deploy };
+      return { site, deploy };
     }
 
-    it('keeps fields and event types through a rollback', async () => {
+    it('removes them at a rollback, and copies them again afterwards', async () => {
       const { site, deploy } = await deployed();
-      for (const events of [older, newer]) {
-        await deploy(events);
-        expect(await site.sql(VALUES)).toEqual(['1.50', '1.50', 'new', 'new']);
-      }
+      await deploy(older);
+      expect(await site.sql('select b from "B"')).toEqual([]);
+      await expect(site.sql('select b from "A"')).rejects.toThrow(/column/);
+      await deploy(newer);
+      expect(await site.sql(VALUES)).toEqual(['1.50', '1.50', 'new', 'new']);
       expect(site.errors).toEqual([]);
     });
 
-    it.each(['an erasure', 'a restore', 'a drop'])('lets %s reach what it has kept', async (cause) => {
-      const { site, open, deploy } = await deployed();
-      await site.sql('create view report as select b from "A"');
-      await deploy(older);
-      expect(await site.sql(VALUES)).toHaveLength(4);
-      await using store = await open(older, cause === 'a drop' ? ['A.b', 'B'] : []);
-      if (cause === 'an erasure') await store.erase({ table: 'users', key: 'ada' });
-      if (cause === 'a restore') await store.restore(await store.snapshot().toBytes());
-      await site.once(store, { events: ['A'] });
-      expect(await site.sql(`select b from (${VALUES}) v where b is not null`)).toEqual([]);
-    });
-
-    it('lets the drop of a field reach an event type that it no longer mirrors', async () => {
-      const { site, open, deploy } = await deployed();
-      await deploy({ B: newer.B });
-      await using store = await open({ ...newer, ...older }, ['A.b']);
-      await site.once(store, { events: ['B'] });
-      expect(await site.sql('select a from "A"')).toEqual(['a', 'a']);
-      await expect(site.sql('select b from "A"')).rejects.toThrow(/column/);
+    it('copies those that were written while an older release had the mirror, also nested ones', async () => {
+      const site = newSite();
+      const log = () => postgresLog({ connectionString: server.url, name: kind.toLowerCase(), writers: 'many' });
+      await using old = await openStore({
+        tables: { users },
+        events: { ...older, C: z.object({ c: older.A }) },
+        log: log(),
+      });
+      await using next = await openStore({
+        tables: { users },
+        events: { ...newer, C: z.object({ c: newer.A }) },
+        log: log(),
+      });
+      for (const b of ['1', '2']) {
+        await next.transact((tx) => [tx.emit('A', { b }), tx.emit('B', { b }), tx.emit('C', { c: { b } })]);
+        await old.sync();
+        await site.once(old, { events: ['A', 'C'] });
+        await site.once(next, { events: ['A', 'B', 'C'] });
+      }
+      expect(await site.sql(`${VALUES} union all select c ->> 'b' from "C"`)).toEqual(['1', '1', '1', '2', '2', '2']);
     });
 
     it('gives a field the name of a dropped one', async () => {
@@ -171,11 +173,10 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
       expect(await site.sql('select b from "A"')).toEqual(['1.50', 'new']);
     });
 
-    it('sets values aside that do not fit a new type', async () => {
+    it('migrates all events to a new type', async () => {
       const { site, deploy } = await deployed();
       await deploy({ B: event(z.object({ b: z.number() }), { migrate: { 2: () => ({ b: 7 }) } }) });
-      const aside = /_b_\w+/.exec(site.errors[0]!.message)![0];
-      expect(await site.sql(`select b, ${aside} from "B"`)).toEqual(['7|null', 'null|1.50']);
+      expect(await site.sql('select b from "B"')).toEqual(['7', '7']);
     });
   });
 

@@ -34,8 +34,8 @@ export const mirrors = feature({
     let isWanted = true;
 
     function start(): Mirror {
-      const onError = (error: Error): unknown => /lacks the events/.test(error.message) || errors.push(error.message);
-      return mirror(world.reader as never, { sqlite, tables: TABLES, events, onError });
+      const onError = (error: Error): unknown => errors.push(error.message);
+      return mirror(world.reader as never, { sqlite, tables: TABLES, events, expireEvents: true, onError });
     }
 
     async function stop(): Promise<void> {
@@ -43,23 +43,27 @@ export const mirrors = feature({
       running = undefined;
     }
 
-    function checkEvents(): void {
+    /** @param retainedFrom as it was before `sync`: retention goes on in the background */
+    function checkEvents(retainedFrom: number): void {
       const found = select('select * from Noted order by _offset, _index');
       const offsets = new Set(found.map((row) => Number(row['_offset'])));
       const floor = world.oldestCertain(world.reader);
-      const expected = model.events().filter(({ offset }) => offset >= floor || offsets.has(offset));
+      const expected = model
+        .events()
+        .filter(({ offset }) => offset >= floor || (offset >= retainedFrom && offsets.has(offset)));
       const data = expected.map((event) => cellsOf(event.data));
       expectMatch('the mirrored events', found.map(cellsOf), data);
     }
 
     async function compare(): Promise<void> {
       running ??= start();
+      const { retainedFrom } = world.reader;
       await running.sync();
       for (const table of TABLES) {
         const found = select(`select * from ${table} order by id`).map(cellsOf);
         expectMatch(`the mirror of ${table}`, found, rowsOf(model.last.state, table).map(cellsOf));
       }
-      if (events.length > 0) checkEvents();
+      if (events.length > 0) checkEvents(retainedFrom);
       expectMatch('the errors of the mirror', errors, []);
       tookEffect();
     }

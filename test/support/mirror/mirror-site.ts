@@ -19,7 +19,7 @@ export function mirrorSite(place: { readonly url: string } | { readonly dir: str
     store: ReadableStore<S, E>,
     more: NoInfer<MirrorOptions<S, E>>,
   ) {
-    const running = mirror(store, { ...options, onError: (error) => errors.push(error), ...more });
+    const running = mirror(store, { ...options, expireEvents: true, onError: (error) => errors.push(error), ...more });
     onTestFinished(() => running.close());
     return running;
   }
