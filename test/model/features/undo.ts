@@ -22,6 +22,10 @@ function revert(draft: Draft, offset: number): void {
   const names = written.map((name) => name.split('/') as [string, string]);
   const isOwn = (table: string, key: string): boolean => changes.some((one) => one.table === table && one.key === key);
   if (names.some(([table, key]) => !isOwn(table, key) && hasChanged(table, key))) draft.mayFailWith.push('Conflict');
+  // A stuck row cannot come back: it expires, and what has blocked its deletion then refuses the undo.
+  const { at } = model.entries[offset]!;
+  if (changes.some(({ table, before }) => table === 'locks' && Number(before?.['until']) <= at))
+    draft.mayFailWith.push('UniqueViolation');
 
   for (const { table, key, before } of changes) draft.set(table, key, before);
   draft.expire();
