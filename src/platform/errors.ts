@@ -38,6 +38,7 @@ export interface ErrorFields {
     | 'ReferenceViolation'
     | 'QuotaExceeded'
     | 'RowsChanged'
+    | 'MergeConflict'
     | 'ExpiredRowStuck'
     | 'EffectFailed'
     | 'TimerParked'
@@ -64,6 +65,16 @@ export interface ErrorFields {
   readonly row?: unknown;
   /** The current values of all rows that block the transaction; `row` is undefined for a deleted row. */
   readonly rows?: readonly { readonly table: string; readonly key: readonly unknown[]; readonly row: unknown }[];
+  /** The open conflicts of a merge, each a `MergeConflict`. */
+  readonly conflicts?: readonly {
+    readonly table: string;
+    readonly key: unknown;
+    readonly kind: string;
+    readonly fields: readonly string[];
+    readonly base: unknown;
+    readonly ours: unknown;
+    readonly theirs: unknown;
+  }[];
   /** The primary keys of rows that share a key, as tuples; incomplete if there are many. */
   readonly keys?: readonly (readonly unknown[])[];
   /** The table and the primary key that `row` refers to. */

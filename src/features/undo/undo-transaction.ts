@@ -13,7 +13,8 @@ import { lastErasure } from '../../txn/metadata/erases.js';
 import type { EventParts } from '../events/events-feature.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
-import { changesOfBody, type RelatedTables } from './expired-changes.js';
+import { changesOfBody } from '../merge/expired-changes.js';
+import { relatedTables } from '../merge/expired-rows.js';
 import { truncatedStream } from '../events/stream-state/stream-writes.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { PublicTransaction } from '../../txn/transaction.js';
@@ -99,14 +100,12 @@ export function revertBatch(
   const truncated = compensate === undefined ? truncatedStream(batch.changes) : undefined;
   if (truncated !== undefined) throw truncationError(offset, truncated);
   if (isPartial) throw partialError(offset);
-  const { engine, retained, committer, retention, expirer } = parts;
+  const { expirer } = parts;
   const open = PublicTransaction.openOf(tx);
   // After a jump of the clock, rows have not expired by the time of their batch.
   const expiredBy = expirer.isActive ? Math.min(batch.at, expirer.timeFor(open.at)) : batch.at;
   const changes = changesToRevert(parts, batch, expiredBy);
-  revertRows(open, { engine, related: relatedTables(parts), retained, committer, retention }, changes, offset, () => {
-    if (expirer.isActive) expirer.expire(open);
-  });
+  revertRows(parts, open, changes, offset);
   return compensate?.(tx, handOutBatch(batch, open.development));
 }
 
@@ -120,10 +119,6 @@ export function changesToRevert(parts: UndoParts, batch: AnyBatch, expiredBy: nu
     change.table === TIMERS_TABLE ? !isFiring(batch, change) : isOfProgram(change.table),
   );
   return expirer.isActive ? changesOfBody(relatedTables(parts), changes, expiredBy) : changes;
-}
-
-function relatedTables({ engine, settings }: UndoParts): RelatedTables {
-  return { tables: engine.tables, references: settings.references };
 }
 
 /** Reads a batch that is pending, or that can be read synchronously. */

@@ -24,7 +24,7 @@ import { prepareStore } from '../prepare-store.js';
 import type { OpenOptions } from '../types/options.js';
 import { RehearsalLog } from './rehearsal-log.js';
 import { timerProblems } from './timer-problems.js';
-import { isExpired } from '../../features/undo/expired-changes.js';
+import { isExpired } from '../../features/merge/expired-changes.js';
 
 /** The result of `planRelease`: what would happen if a new release of your application opened the log. */
 export interface ReleasePlan {

@@ -1,26 +1,22 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
-import type { RetainedLog } from '../../log/retained-log.js';
 import { rowId } from '../../log/streams/net-changes.js';
 import { getOrInsert } from '../../platform/maps.js';
 import { SYNC } from '../../platform/pacer.js';
 import { runStepsNow } from '../../platform/steps.js';
-import type { Retention } from '../../projections/history/retention.js';
 import { historyOf } from '../../projections/history/row-history.js';
-import type { Engine } from '../../projections/tables/engine.js';
 import { missingKey } from '../references/references.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { Committer } from '../../txn/commit/committer.js';
+import type { ExpiryParts } from '../expiry/expiry-feature.js';
+import type { ReferenceParts } from '../references/references-feature.js';
 import { referencesFrom, rowsDeletedByExpiry, type RelatedTables } from './expired-changes.js';
 
-/** What knows how a row was deleted. */
-export interface DeletionParts {
-  readonly engine: Engine;
-  readonly related: RelatedTables;
-  readonly retained: RetainedLog;
-  readonly committer: Committer;
-  readonly retention: Retention;
+export type MergeParts = ReferenceParts & ExpiryParts;
+
+export function relatedTables({ engine, settings }: MergeParts): RelatedTables {
+  return { tables: engine.tables, references: settings.references };
 }
 
 interface MissingRow {
@@ -32,10 +28,10 @@ interface MissingRow {
 const ONE_PASS_MIN = 16;
 
 /** The missing rows that were deleted because a row had expired to which they referred, directly or through others. */
-export function deletedByExpiry<A extends MissingRow>(parts: DeletionParts, missing: readonly A[]): ReadonlySet<A> {
-  const { related, committer } = parts;
+export function deletedByExpiry<A extends MissingRow>(parts: MergeParts, missing: readonly A[]): ReadonlySet<A> {
+  const related = relatedTables(parts);
   const rows = missing.filter(({ table }) => canExpireWithOthers(related, table.name));
-  const deletions = rows.length < ONE_PASS_MIN ? undefined : newestBatches(committer, rows);
+  const deletions = rows.length < ONE_PASS_MIN ? undefined : newestBatches(parts.committer, rows);
   const expired = new Map<number, ReadonlySet<string>>();
   const hasExpired = ({ table, key }: A): boolean => {
     const id = rowId(table.name, key);
@@ -85,7 +81,7 @@ function canExpireWithOthers(related: RelatedTables, name: string): boolean {
 }
 
 /** The newest batch that has changed a missing row. */
-function deletionOf(parts: DeletionParts, table: TableState, key: Key): AnyBatch | undefined {
+function deletionOf(parts: MergeParts, table: TableState, key: Key): AnyBatch | undefined {
   const { retained, committer } = parts;
   const pending = [...committer.pendingBatches].findLast(({ changes }) => changes.some((one) => isOf(one, table, key)));
   if (pending !== undefined) return pending;

@@ -1,0 +1,44 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { tupleOf } from '../../log/batch.js';
+import { MemoirError, show } from '../../platform/errors.js';
+
+/** A `MergeConflict` without the types of its table. */
+export interface AnyConflict {
+  readonly table: string;
+  readonly key: unknown;
+  readonly kind: 'insert' | 'update' | 'delete' | 'invalid';
+  readonly fields: readonly string[];
+  readonly base: Row | undefined;
+  readonly ours: Row | undefined;
+  readonly theirs: Row | undefined;
+  readonly merged?: Row;
+}
+
+/** Returns `'ours'`, `'theirs'`, `'delete'`, a row, or undefined to leave the conflict open. */
+export type AnyResolve = (conflict: AnyConflict) => unknown;
+
+/** The conflicts of a merge. */
+export interface FoundConflicts {
+  /** Those that are open. Their rows stay as we have them. */
+  readonly conflicts: AnyConflict[];
+  /** Those that `resolve` has decided. */
+  readonly resolved: AnyConflict[];
+}
+
+/** @param refusal what cannot be done */
+export function conflictError(refusal: string, conflicts: readonly AnyConflict[]): MemoirError {
+  const { table, key, kind, fields } = conflicts[0]!;
+  const causes = {
+    insert: 'both sides have inserted it',
+    update: `both sides have changed ${fields.join(', ')}`,
+    delete: 'one side has deleted it, and the other has changed it',
+    invalid: 'the changes of both sides together do not fit its schema',
+  };
+  const others = conflicts.length === 1 ? '' : `, and ${conflicts.length - 1} more`;
+  return new MemoirError(
+    'Conflict',
+    `${refusal}, because of a conflict in ${table} ${tupleOf(key).map(show).join(', ')} (${causes[kind]})${others}: ` +
+      'pass `resolve` to decide, or `dryRun` to see all',
+    { reason: 'MergeConflict', table, key: tupleOf(key), conflicts },
+  );
+}

@@ -1,0 +1,99 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { compareKeys, type Key } from '../../codecs/keys/key.js';
+import { cloneData, isPlainObject } from '../../codecs/values/plain-data.js';
+import { equalRows, keepUnknownFields } from '../../codecs/values/unknown-fields.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { ignoreRejection, isThenable } from '../../platform/promises.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import { timerTableIn } from '../timers/timer-table.js';
+import type { AnyConflict, AnyResolve, FoundConflicts } from './conflicts.js';
+import { changedFields, mergeFields, withFields } from './merge-fields.js';
+import { normalForm } from './write-rows.js';
+
+/** The three versions of a row. */
+export interface Versions extends Pick<AnyConflict, 'base' | 'ours' | 'theirs'> {
+  readonly table: TableState;
+  readonly key: Key;
+}
+
+type Cause = Pick<AnyConflict, 'kind' | 'fields' | 'merged'>;
+
+/** What each side's name stands for in a conflict. */
+type Sides = Readonly<Record<'ours' | 'theirs', () => Row | undefined>>;
+
+/** Computes merged rows, and collects their conflicts. It writes nothing. */
+export class RowMerger {
+  readonly found: FoundConflicts = { conflicts: [], resolved: [] };
+  readonly #tx: OpenTransaction;
+  readonly #resolve: AnyResolve | undefined;
+
+  constructor(tx: OpenTransaction, resolve: AnyResolve | undefined) {
+    this.#tx = tx;
+    this.#resolve = resolve;
+  }
+
+  /** Returns the row in normal form; undefined if it is deleted. */
+  merge(versions: Versions): Row | undefined {
+    const { table, base, ours, theirs } = versions;
+    if (equalRows(base, ours)) return theirs && normalForm(this.#tx, table, theirs);
+    if (equalRows(base, theirs) || (ours === undefined && theirs === undefined)) return ours;
+    if (ours === undefined || theirs === undefined)
+      return this.#decide(versions, { kind: 'delete', fields: changedFields(base!, (ours ?? theirs)!) });
+    if (base === undefined) return this.#decide(versions, { kind: 'insert', fields: changedFields(ours, theirs) });
+    // The time of one timer with the event of another is a timer that nobody has set.
+    if (table === timerTableIn(this.#tx.engine.tables))
+      return this.#decide(versions, { kind: 'update', fields: changedFields(ours, theirs), merged: ours });
+
+    const { merged, fields } = mergeFields(base, ours, theirs);
+    if (fields.length === 0) return this.#validated(versions, merged);
+    const sides = {
+      ours: () => this.#validated(versions, merged),
+      theirs: () => this.#validated(versions, withFields(merged, fields, theirs)),
+    };
+    return this.#decide(versions, { kind: 'update', fields, merged }, sides);
+  }
+
+  /** The fields of two valid rows can together break a refinement, or mix the branches of a union. */
+  #validated(versions: Versions, merged: Row): Row | undefined {
+    try {
+      return normalForm(this.#tx, versions.table, merged);
+    } catch (error) {
+      if (!(error instanceof MemoirError)) throw error;
+      const fields = changedFields(versions.ours!, versions.theirs!);
+      return this.#decide(versions, { kind: 'invalid', fields, merged });
+    }
+  }
+
+  #wholeRows({ table, ours, theirs }: Versions): Sides {
+    return { ours: () => ours, theirs: () => theirs && normalForm(this.#tx, table, theirs) };
+  }
+
+  #decide(versions: Versions, cause: Cause, sides = this.#wholeRows(versions)): Row | undefined {
+    const { table, key, base, ours, theirs } = versions;
+    const place = { table: table.name, key: table.definition.bare ? key[0] : key };
+    const conflict = cloneData({ ...place, ...cause, base, ours, theirs });
+    const decision = this.#resolve?.(conflict);
+    this.found[decision === undefined ? 'conflicts' : 'resolved'].push(conflict);
+    if (decision === undefined) return ours;
+    if (decision === 'ours' || decision === 'theirs') return sides[decision]();
+    if (decision === 'delete') return undefined;
+    if (!isPlainObject(decision)) throw decisionError(decision);
+    const row = normalForm(this.#tx, table, { ...decision });
+    if (compareKeys(table.keyOf(row), key) !== 0) throw keyError(versions);
+    keepUnknownFields((cause.merged ?? ours ?? theirs)!, row);
+    return row;
+  }
+}
+
+function decisionError(decision: unknown): MemoirError {
+  if (isThenable(decision)) ignoreRejection(decision);
+  const got = isThenable(decision) ? 'a promise' : show(decision);
+  const message = `resolve must return 'ours', 'theirs', 'delete', a row or undefined, got ${got}`;
+  return new MemoirError('OptionInvalid', message, { path: 'resolve' });
+}
+
+function keyError({ table: { name }, key }: Versions): MemoirError {
+  const message = `resolve must not change the primary key of ${name} ${key.map(show).join(', ')}`;
+  return new MemoirError('KeyChanged', message, { table: name, key: cloneData(key) });
+}

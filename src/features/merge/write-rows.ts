@@ -1,0 +1,87 @@
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { Key } from '../../codecs/keys/key.js';
+import { freezePlain } from '../../codecs/values/plain-data.js';
+import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
+import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import { chargeWrite } from '../../txn/writes/write-context.js';
+import { deleteRows, removeRow, uniqueViolation } from '../../txn/writes/write-row.js';
+import { isOrphan, relatedTables, type MergeParts } from './expired-rows.js';
+
+export interface RowWrite {
+  readonly table: TableState;
+  readonly key: Key;
+  /** In normal form; undefined to delete the row. */
+  readonly row: Row | undefined;
+  /** True if it was deleted with an expired row that it refers to. It comes back only if that one does. */
+  readonly hasExpiredWithOthers: boolean;
+}
+
+/**
+ * Writes a set of rows at once. Unique indexes are checked when all rows are written: keys may be swapped, which no
+ * order of single statements can do. References are checked at the end of the transaction, and a deletion does not
+ * cascade: rows that are not in the set are somebody else's.
+ *
+ * @throws `UniqueViolation`, `RowTooLarge`, `BatchTooLarge`; the transaction must then be rolled back
+ */
+export function writeRows(parts: MergeParts, tx: OpenTransaction, writes: readonly RowWrite[]): void {
+  for (const write of writes) writeUnchecked(tx, write);
+  tx.constraintChecks = 'end';
+  if (parts.expirer.isActive) deleteExpired(parts, tx, writes);
+  for (const { table, key } of writes) if (table.rowByKey(key) !== undefined) checkUniqueKeys(table, table.slotOf(key));
+}
+
+/** Validates and copies a row, also a stored one: its definition may have become stricter. @throws `RowInvalid` */
+export function normalForm(
+  { limits, development }: OpenTransaction,
+  { name, definition }: TableState,
+  given: Row,
+): Row {
+  try {
+    // As for rows that callers pass, of which the smallest object counts as 8 bytes.
+    const walk = new TraversalLimits('RowInvalid', 'RowTooLarge', limits.rowBytesMax / 8);
+    // A Standard Schema gets a copy of what is in `base`. A codec would trust it.
+    const isSchema = definition.validate !== definition.normalize;
+    const row = definition.validate(given, walk, isSchema ? given : undefined) as Row;
+    keepUnknownFields(given, row);
+    if (development) freezePlain(row);
+    return row;
+  } catch (error) {
+    throw toMemoirError(error, `a row of ${name}`, { table: name });
+  }
+}
+
+function writeUnchecked(tx: OpenTransaction, { table, key, row }: RowWrite): void {
+  if (row === table.rowByKey(key)) return;
+  const slot = table.slotOf(key);
+  if (row === undefined) {
+    removeRow(tx, table, slot);
+    return;
+  }
+  table.prepare(row);
+  table.checkKeyLength(row);
+  chargeWrite(tx, table, slot, row);
+  tx.engine.put(table, key, slot, row);
+}
+
+function deleteExpired(parts: MergeParts, tx: OpenTransaction, writes: readonly RowWrite[]): void {
+  // `expire` takes all writes so far for housekeeping, which alone makes no batch.
+  const { housekeeping } = tx;
+  parts.expirer.expire(tx);
+  tx.housekeeping = housekeeping;
+  for (const { table, key, hasExpiredWithOthers } of writes) {
+    const row = hasExpiredWithOthers ? table.rowByKey(key) : undefined;
+    if (row !== undefined && isOrphan(relatedTables(parts), table, row)) deleteRows(tx, table, [key]);
+  }
+}
+
+function checkUniqueKeys(table: TableState, slot: number): void {
+  const row = table.rows.at(slot)!;
+  for (const index of table.registry.unique) {
+    const conflict = index.findConflict(slot, row);
+    if (conflict !== undefined)
+      throw uniqueViolation(table, index.plan.name, conflict.key, table.rows.at(conflict.slot)!);
+  }
+}
