@@ -4,6 +4,7 @@ import type {
   DomainEvent,
   EventSchemas,
   NoEvents,
+  PersonalFields,
   StandardSchema,
   Tables,
   Transaction,
@@ -65,6 +66,20 @@ export interface CommandOptions<I, C = Codec> {
   readonly version?: number;
   /** For each version before the current one, how to convert its inputs to the next version. */
   readonly upcasts?: Readonly<Record<number, Upcast<I, C>>>;
+}
+
+/** What a server with the option `record` stores of a command's input. */
+export interface CommandRecordOptions<I> {
+  /**
+   * Declares which fields hold personal data, and whose, as for an event; `erase` then replaces exactly these fields.
+   * Default: `erase` searches the input for the erased strings.
+   */
+  readonly personal?: NoInfer<PersonalFields<I> | readonly PersonalFields<I>[]>;
+  /**
+   * The fields that are never recorded, such as `['password', 'card.number']`, or true for the whole input. A path
+   * passes through lists, and `*` stands for any name.
+   */
+  readonly omit?: true | readonly string[];
 }
 
 /** The options with which a command lets its user undo and redo it through a server. */

@@ -7,6 +7,7 @@ import type {
   CallInfo,
   Command,
   CommandOptions,
+  CommandRecordOptions,
   CommandUndoOptions,
   EntryInfo,
   Handler,
@@ -23,12 +24,16 @@ export interface DefineCommand<S extends Tables, E extends EventSchemas = NoEven
   <C extends StandardSchema, A>(
     schema: C,
     handler: Handler<S, TypeOf<C>, A, E, Info>,
-    options?: CommandOptions<TypeOf<C>, Schema> & CommandUndoOptions<S, E, UserOf<Info>>,
+    options?: CommandOptions<TypeOf<C>, Schema> &
+      CommandUndoOptions<S, E, UserOf<Info>> &
+      CommandRecordOptions<TypeOf<C>>,
   ): SchemaCommand<S, C, A, E>;
   <C extends Codec, A>(
     codec: C,
     handler: Handler<S, TypeOf<C>, A, E, Info>,
-    options?: CommandOptions<TypeOf<C>, Schema> & CommandUndoOptions<S, E, UserOf<Info>>,
+    options?: CommandOptions<TypeOf<C>, Schema> &
+      CommandUndoOptions<S, E, UserOf<Info>> &
+      CommandRecordOptions<TypeOf<C>>,
   ): Command<S, TypeOf<C>, A, E>;
 }
 

@@ -53,7 +53,7 @@ const EXPIRY_STEPS = 32;
 /** The most confirmed outcomes that one command deletes. The next ones delete the rest. */
 export const FORGET_MAX = 1024;
 
-function idOfCall(call: Call): string {
+export function idOfCall(call: Call): string {
   return 'client' in call ? sequenceId(call.client, call.sequence) : call.id;
 }
 

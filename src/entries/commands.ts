@@ -3,6 +3,7 @@ export type {
   CallInfo,
   Command,
   CommandOptions,
+  CommandRecordOptions,
   Commands,
   CommandUndoOptions,
   EntryInfo,

@@ -205,3 +205,9 @@ export type {
   /** @deprecated Use `SnapshotStore` of `memoir/log`. */
   SnapshotStore as Shelf,
 } from '../log/byte-log.js';
+export {
+  recordedCommand,
+  type RecordedCommand,
+  type RecordedOutcome,
+} from '../features/recorded-commands/recorded-command.js';
+export type { CommandRun, IncompleteReason } from '../features/recorded-commands/stored-record.js';

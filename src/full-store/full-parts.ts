@@ -12,6 +12,7 @@ import { addPastStates } from '../features/past-states/past-states-feature.js';
 import type { ProjectionGaps } from '../features/derived-tables/build/projection-gaps.js';
 import { addProjections } from '../features/derived-tables/projections-feature.js';
 import { addQuotas } from '../features/quotas/quotas-feature.js';
+import { addRecording } from '../features/recorded-commands/recording-feature.js';
 import { addReferences } from '../features/references/references-feature.js';
 import { WriteMetrics } from '../features/statistics/write-metrics.js';
 import { addUpgrades } from '../features/upgrades/upgrades-feature.js';
@@ -73,6 +74,7 @@ export function createFullParts(init: FullPartsInit): FullParts {
       consumers: new Consumers({ ...parts, onError: settings.onError }),
       writes: new WriteMetrics(),
     };
+    addRecording(parts);
     addUpgrades(parts);
     addErasure(parts);
     return full;

@@ -1,6 +1,6 @@
 import type { Commands } from '../commands/command-types.js';
 import type { Answer } from '../fsm/types.js';
-import type { EventSchemas, NoEvents, Tables } from '../entries/index.js';
+import type { EventSchemas, NoEvents, PersonalFields, Tables } from '../entries/index.js';
 import type { TraceContext, User } from '../protocol/caller.js';
 import type { AccessOptions } from './access/access-options.js';
 import type { RequestHead } from './http/exchange.js';
@@ -28,6 +28,16 @@ export type Propose = (data: Uint8Array) => Answer<unknown> | PromiseLike<Answer
  */
 export type Forward = (address: string | undefined) => string | URL | undefined;
 
+/** The option `record` of `serve`. */
+export interface RecordOptions<U extends User = User> {
+  /** The fields of the user to record beside `id`. For a replay, name all that handlers read. Default: none. */
+  readonly user?: readonly (keyof U & string)[];
+  /** Declares which of those fields are personal, and whose they are, for `erase`. */
+  readonly personal?: PersonalFields<U> | readonly PersonalFields<U>[];
+  /** A record whose estimated size is larger loses its input and the user's fields. Default: 256 KiB. */
+  readonly bytesMax?: number;
+}
+
 /** Options of `serve`. */
 export interface ServeOptions<
   S extends Tables,
@@ -54,6 +64,11 @@ export interface ServeOptions<
    * span. Invalid values are ignored. Default: false.
    */
   readonly trace?: boolean | ((request: RequestHead) => Partial<TraceContext> | undefined);
+  /**
+   * Records each command in its batch, with its input and user, so that it can be replayed. Clients never see the
+   * records. A state machine records nothing, because its entries are its commands. Default: false.
+   */
+  readonly record?: boolean | RecordOptions<NoInfer<U>>;
   /** Members to add to the generated `openapi.json`, such as `info`, `security` and `components.securitySchemes`. */
   readonly openApi?: Readonly<Record<string, unknown>>;
   /**
@@ -88,6 +103,7 @@ export const OPTION_NAMES: readonly string[] = [
   'propose',
   'forward',
   'trace',
+  'record',
   'openApi',
   'access',
   'relations',

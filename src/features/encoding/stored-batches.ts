@@ -13,6 +13,7 @@ import { EncodedBatch } from './encoded-batch.js';
 import type { EncodingParts } from './encoding-feature.js';
 import { codecOf, schemaInNotes } from '../../log/format/schema-notes.js';
 import type { SkippedEvents } from './skipped-events.js';
+import { recordBytes } from '../../log/command-record.js';
 
 export interface LogReadOptions {
   readonly durableLog: ReadableLog;
@@ -130,9 +131,9 @@ function entryReader(parts: EntryDecoderParts): (entry: LogEntry) => StoredBatch
   };
 }
 
-/** The approximate size of a batch's rows and events, as counted by the transaction that wrote it. */
-export function approximateBytes({ changes, events }: AnyBatch): number {
-  const rows = changes.reduce((sum, { before, after }) => sum + sizeOf(after ?? before), 0);
+/** The approximate size of a batch's rows, events and record, as counted by the transaction that wrote it. */
+export function approximateBytes({ meta, changes, events }: AnyBatch): number {
+  const rows = changes.reduce((sum, { before, after }) => sum + sizeOf(after ?? before), recordBytes(meta));
   return events.reduce((sum, { data }) => sum + sizeOf(data), rows);
 }
 

@@ -37,6 +37,7 @@ import { withParked } from '../../features/derived-tables/build/parked-batches.j
 import { StandaloneProjection } from '../../features/derived-tables/build/standalone-projection.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import { parkedSequences } from '../../txn/metadata/reserved-sequences.js';
+import { withoutRecord } from '../../log/command-record.js';
 
 /** Starts a projection of the store with these parts. */
 type Follow = (
@@ -238,7 +239,16 @@ export class ProjectionFollower<S extends Tables>
     const folding = (): void =>
       work((changes) => {
         const sequences = sequencesOf?.();
-        made = createBatch({ offset, at, id, hasGeneratedId, meta, changes, events: NO_EVENTS, sequences });
+        made = createBatch({
+          offset,
+          at,
+          id,
+          hasGeneratedId,
+          meta: withoutRecord(meta),
+          changes,
+          events: NO_EVENTS,
+          sequences,
+        });
         committer.prepare(made);
       });
     // Folds must write neither to this store nor to the source.

@@ -1,4 +1,4 @@
-import { plainToJson, type AnyBatch, type CurrentSchema } from '../../entries/internal.js';
+import { withoutRecord, plainToJson, type AnyBatch, type CurrentSchema } from '../../entries/internal.js';
 import { digestOfText } from '../../protocol/definitions.js';
 import { EVENT_COLUMNS, fieldColumns, KEY_COLUMN, type Column, type FieldColumn } from './columns.js';
 import { sqlNames } from './names.js';
@@ -81,7 +81,10 @@ export function* eventValues(layout: Layout, { offset, at, meta, events }: AnyBa
     const target = layout.events.get(type);
     if (target === undefined) continue;
     const key = `[${offset},${index}]`;
-    yield [target, [...fieldValues(target, data), offset, index, new Date(at), stream, position, meta, key]];
+    yield [
+      target,
+      [...fieldValues(target, data), offset, index, new Date(at), stream, position, withoutRecord(meta), key],
+    ];
   }
 }
 

@@ -2,7 +2,7 @@ import { MemoirError } from '../../entries/index.js';
 import type { Codec, DomainEvent, EventSchemas, Tables, View } from '../../entries/index.js';
 import type { User } from '../../protocol/caller.js';
 import type { Described } from '../../protocol/definitions.js';
-import { queryOnView, selectionOf, type Condition, type UntypedQueryBuilder } from '../../entries/internal.js';
+import { queryOnView, RECORD, selectionOf, type Condition, type UntypedQueryBuilder } from '../../entries/internal.js';
 import type { Query } from '../../entries/query.js';
 import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
@@ -118,7 +118,9 @@ export class Policy {
   /** `erases` has the values that replicas must erase, so it is never among them. */
   metaNames(user: User): readonly string[] {
     const { meta = [] } = this.#options;
-    return blaming('meta', () => (valueFor(meta, user) as readonly string[]).filter((name) => name !== 'erases'));
+    return blaming('meta', () =>
+      (valueFor(meta, user) as readonly string[]).filter((name) => name !== 'erases' && name !== RECORD),
+    );
   }
 
   #compile(table: string, read: unknown, hide: unknown): Grant {

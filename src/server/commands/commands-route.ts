@@ -18,6 +18,7 @@ import { measure } from './measure.js';
 import { askWriter } from './other-writer.js';
 import { OutcomeBound } from './outcome-bound.js';
 import { readRequest } from './read-request.js';
+import { createRecorders } from './recorders.js';
 import { runJobs } from './run-jobs.js';
 import { ServedCommand } from './served-command.js';
 import { StoreExecutor, type WritableStore } from './store-executor.js';
@@ -41,9 +42,11 @@ export function commandsRoute(served: object, parts: ServerParts, options: AnySe
       'commands',
       'need tables for their outcomes: add ...sessionTables() to the tables of the store',
     );
+  const all = [...undoCommands(), ...own];
   const settings: JobSettings = {
-    commands: new Map([...undoCommands(), ...own].map((command) => [command.name, command])),
+    commands: new Map(all.map((command) => [command.name, command])),
     retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
+    recorders: createRecorders(served, all, options.record, parts),
     trace: options.trace,
     onError,
   };

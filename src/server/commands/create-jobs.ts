@@ -1,6 +1,6 @@
-import { expiredRefusal, refusalOf, type Call } from '../../commands/run-once.js';
+import { expiredRefusal, idOfCall, refusalOf, type Call } from '../../commands/run-once.js';
 import { MemoirError } from '../../entries/index.js';
-import { platform, type Steps } from '../../entries/internal.js';
+import { platform, type CommandRecorder, type Steps } from '../../entries/internal.js';
 import type { Refusal, WireCommand } from '../../protocol/commands.js';
 import { digestOf, fromWire } from '../../protocol/wire-values.js';
 import { definitionsDiffer } from '../http/problems.js';
@@ -19,6 +19,7 @@ const MANY_VALUES = 1000;
 export interface JobSettings {
   readonly commands: ReadonlyMap<string, ServedCommand>;
   readonly retention: CommandRetention;
+  readonly recorders: ReadonlyMap<string, CommandRecorder> | undefined;
   readonly trace: AnyServeOptions['trace'];
   readonly onError: (error: unknown) => void;
 }
@@ -56,12 +57,18 @@ export function* createJobs(
     const after = body.commands[i - 1]?.id;
     const call: Call =
       client === undefined
-        ? { user, retentionMs, refusal, trace, id: wire.id!, digest: digestOf([wire.name, wire.input ?? null]), after }
+        ? { user, retentionMs, refusal, trace, id: wire.id!, digest: digestOfCall(command, wire), after }
         : { user, retentionMs, refusal, trace, client, sequence: wire.sequence!, confirmed };
-    jobs.push({ command, input, inputBytes: bytes, call, request });
+    const record = settings.recorders?.get(command.name)?.record(idOfCall(call), user, input);
+    jobs.push({ command, input, inputBytes: bytes, call, record, request });
     yield;
   }
   return jobs;
+}
+
+/** The digest is stored. Even its 16 bits would give away a short secret, such as a PIN. */
+function digestOfCall({ hasSecrets }: ServedCommand, { name, input = null }: WireCommand): number {
+  return digestOf([name, hasSecrets ? null : input]);
 }
 
 /** Why the input of a command is not read, if so. A schema cannot pause, and may report several issues per value. */
@@ -83,7 +90,7 @@ function readInput(
       refusal: undefined,
     };
   } catch (error) {
-    if (error instanceof MemoirError) return { input: undefined, refusal: invalidInput(error) };
+    if (error instanceof MemoirError) return { input: undefined, refusal: invalidInput(error, command) };
     const refusal = refusalOf(error);
     if (refusal.code === 'CommandFailed') onError(error);
     return { input: undefined, refusal };
@@ -105,8 +112,11 @@ function readMissing(command: ServedCommand, version: number): unknown {
 
 const TEXT_MAX = 1000;
 
-/** The error is about the caller's own data, so all of it can go out. */
-function invalidInput({ code, message, path = '' }: MemoirError): Refusal {
+/** The error is about the caller's own data, so all of it can go out. But it is stored, and may quote a secret. */
+function invalidInput({ code, message, path = '' }: MemoirError, { hasSecrets }: ServedCommand): Refusal {
   const shorten = (text: string): string => text.slice(0, TEXT_MAX).toWellFormed();
-  return { code, message: shorten(message), path: path === '' ? 'input' : shorten(`input.${path}`) };
+  // Deeper parts of the path can be the names in a secret map.
+  const field = hasSecrets ? path.split(/[.[]/)[0] : path;
+  const place = field === '' ? 'input' : shorten(`input.${field}`);
+  return { code, message: hasSecrets ? `${place} is invalid` : shorten(message), path: place };
 }

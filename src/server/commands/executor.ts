@@ -1,5 +1,6 @@
 import type { Call, CallResult } from '../../commands/run-once.js';
 import type { Meta, Position, Tables, Transaction } from '../../entries/index.js';
+import type { StoredRecord } from '../../entries/internal.js';
 import type { CommandRequest } from './command-request.js';
 import type { ServedCommand } from './served-command.js';
 
@@ -11,6 +12,8 @@ export interface Job {
   /** The estimated size of the input. */
   readonly inputBytes: number;
   readonly call: Call;
+  /** Undefined if the server does not record. */
+  readonly record: StoredRecord | undefined;
   readonly request: CommandRequest;
 }
 

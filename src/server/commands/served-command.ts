@@ -1,4 +1,4 @@
-import type { AnyCommand, AnyUndoOptions } from '../../commands/command-types.js';
+import type { AnyCommand, AnyUndoOptions, CommandRecordOptions } from '../../commands/command-types.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
 import type { WireCommand } from '../../protocol/commands.js';
 import { digestOfInput } from '../../protocol/definitions.js';
@@ -15,6 +15,8 @@ export class ServedCommand {
   readonly digest: string;
   /** Undefined if the command cannot be undone. */
   readonly undo: AnyUndoOptions | undefined;
+  /** True if it has the option `omit`. Its stored outcome must then say nothing about its input. */
+  readonly hasSecrets: boolean;
   readonly #readers = new Map<number, ReadInput>();
 
   /**
@@ -33,6 +35,8 @@ export class ServedCommand {
       throw invalidOption(`commands.${name}.version`, `must be a whole number from 1, got ${version}`);
     this.version = version;
     this.undo = undoOptionsOf(name, definition);
+    const { omit = [] } = definition.options as CommandRecordOptions<unknown>;
+    this.hasSecrets = !Array.isArray(omit) || omit.length > 0;
     this.digest = digestOfInput(definition);
     this.#readers.set(version, inputReader(definition));
     // An upcast returns what a handler gets, so the schema does not run on it.

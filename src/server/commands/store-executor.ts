@@ -2,6 +2,7 @@ import { Rejection } from '../../commands/rejection.js';
 import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../commands/run-once.js';
 import { MemoirError } from '../../entries/index.js';
 import type { ErrorCode, Meta, Tables, Transaction } from '../../entries/index.js';
+import { RECORD, runOf, smallerRecord } from '../../entries/internal.js';
 import { ProblemError } from '../http/problems.js';
 import { EventLoader } from './event-loader.js';
 import type { Executed, Job, Work } from './executor.js';
@@ -56,14 +57,13 @@ export class StoreExecutor {
     return this.#loader.execute(job.request, work, (withEvents) => this.#commit(job, withEvents));
   }
 
-  async #commit(job: Job, work: Work): Promise<Executed> {
-    const { command, call, request } = job;
+  /** @param record that of the job, or less if the log had no room for that */
+  async #commit(job: Job, work: Work, { record }: Pick<Job, 'record'> = job): Promise<Executed> {
+    const { call, request } = job;
     const { hasSynced } = request;
-    const added = call.refusal === undefined ? work.acceptedMeta : work.rejectedMeta;
-    const meta = metaOfCall(command.name, call);
-    const progress: { hasStarted: boolean; thrown?: { readonly error: unknown } } = { hasStarted: false };
+    const progress: { tx?: Transaction<Tables>; thrown?: { readonly error: unknown } } = {};
     const body = (tx: Transaction<Tables>): CallResult => {
-      progress.hasStarted = true;
+      progress.tx = tx;
       try {
         return runOnce(tx, call, () => work.run(tx));
       } catch (error) {
@@ -72,7 +72,7 @@ export class StoreExecutor {
       }
     };
     try {
-      const pending = this.#store.transact(body, { meta: added === undefined ? meta : { ...meta, ...added } });
+      const pending = this.#store.transact(body, { meta: metaOfJob(job, work, record) });
       if (progress.thrown === undefined) {
         const { offset, result } = await pending;
         return { result, position: { lineage: this.#store.lineage, offset } };
@@ -81,7 +81,9 @@ export class StoreExecutor {
       (pending as Promise<unknown>).catch(() => undefined);
       throw progress.thrown.error;
     } catch (thrown) {
-      if (!progress.hasStarted || (thrown instanceof MemoirError && STORE_FAILURES.has(thrown.code))) throw thrown;
+      if (record !== undefined && progress.thrown === undefined && mayBeDueToMeta(thrown))
+        return await this.#commit(job, work, { record: smallerRecord(record) });
+      if (progress.tx === undefined || (thrown instanceof MemoirError && STORE_FAILURES.has(thrown.code))) throw thrown;
       if (this.#store.sync !== undefined && !hasSynced && call.refusal === undefined) {
         // A transaction that throws is not compared with the log, so it may have missed another process's writes.
         await this.#store.sync();
@@ -94,9 +96,20 @@ export class StoreExecutor {
       if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') throw needsNewerRelease();
       const refusal = refusalAfter(call, error);
       if (refusal === undefined) throw new MemoirError('LogRefused', 'an outcome cannot be stored', { cause: error });
-      return await this.#commit({ ...job, call: { ...call, refusal } }, work);
+      const refused = job.record && { ...job.record, run: job.record.run ?? runOf(progress.tx) };
+      return await this.#commit({ ...job, call: { ...call, refusal }, record: refused }, work);
     }
   }
+}
+
+function metaOfJob({ command, call }: Job, work: Work, record: Job['record']): Meta {
+  const meta: Record<string, unknown> = metaOfCall(command.name, call);
+  if (record !== undefined) meta[RECORD] = record;
+  return Object.assign(meta, call.refusal === undefined ? work.acceptedMeta : work.rejectedMeta);
+}
+
+function mayBeDueToMeta(error: unknown): boolean {
+  return error instanceof MemoirError && (error.code === 'BatchTooLarge' || error.code === 'MetaInvalid');
 }
 
 function handlerWork({ command, input, call }: Job): Work {

@@ -1,4 +1,5 @@
 import type { Shape } from '../../../codecs/shapes/shape.js';
+import { partsOf } from '../../../codecs/shapes/shape-parts.js';
 
 /** The texts in data that come from their codec, and therefore stay. */
 export interface FixedTexts {
@@ -26,12 +27,4 @@ export function fixedTextsOf(shape: Shape): FixedTexts {
   };
   known.set(shape, fixed);
   return fixed;
-}
-
-function* partsOf(shape: Shape): Generator<Shape> {
-  yield shape;
-  if (shape.kind === 'list' || shape.kind === 'map') yield* partsOf(shape.item);
-  if (shape.kind === 'record') for (const field of shape.fields) yield* partsOf(field.shape);
-  if (shape.kind === 'tuple') for (const item of shape.items) yield* partsOf(item);
-  if (shape.kind === 'union') for (const branch of shape.branches) yield* partsOf(branch);
 }

@@ -1,0 +1,123 @@
+import type { Codec } from '../../codecs/values/codec.js';
+import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
+import type { Shape } from '../../codecs/shapes/shape.js';
+import { copyPlain, setOwn, sizeOf } from '../../codecs/values/plain-data.js';
+import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
+import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import type { User } from '../../protocol/caller.js';
+import { personalRules, type PersonalRule } from '../events/personal-fields.js';
+import { deletePath, hasPath, omittedPaths, type FieldPath } from './omitted-fields.js';
+import { hasFreeOrder, propertyOrder } from './property-order.js';
+import type { RecordSettings } from './record-options.js';
+import { checksumOf, type IncompleteReason, type StoredRecord } from './stored-record.js';
+import { storedRules } from './stored-rules.js';
+
+/** What a recorder needs to know of its command. `personal` and `omit` are unchecked. */
+export interface RecorderCommand {
+  readonly name: string;
+  readonly version: number;
+  readonly codec: Codec;
+  readonly isBuiltIn: boolean;
+  readonly personal: unknown;
+  readonly omit: unknown;
+}
+
+type Draft = { -readonly [N in keyof StoredRecord]: StoredRecord[N] };
+
+/** Makes the records of one command. */
+export class CommandRecorder {
+  readonly rules: readonly PersonalRule[] | undefined;
+  readonly #command: RecorderCommand;
+  readonly #settings: RecordSettings;
+  readonly #omitted: readonly FieldPath[];
+  readonly #hasFreeOrder: boolean;
+
+  /** @throws `DefinitionInvalid` */
+  constructor(command: RecorderCommand, settings: RecordSettings) {
+    const { name, codec, personal, omit = [] } = command;
+    const shape = shapeOfInput(codec);
+    this.#command = command;
+    this.#settings = settings;
+    this.#omitted = omit === true ? [] : omittedPaths(`commands.${name}.omit`, omit, shape);
+    this.#hasFreeOrder = hasFreeOrder(shape);
+    this.rules = personalRules(`commands.${name}.personal`, personal);
+    for (const rule of this.rules ?? []) checkRule(rule, shape, this.#omitted);
+  }
+
+  /**
+   * Never throws. Call it before the handler, which may change the input and the user.
+   *
+   * @param input undefined if the server has refused it
+   */
+  record(id: string, user: User, input: unknown): StoredRecord {
+    const { name, version } = this.#command;
+    const record: Draft = { name, version, id, user: { id: user.id } };
+    try {
+      this.#addUser(record, user as StoredRecord['user']);
+      const incomplete = this.#addInput(record, input);
+      if (incomplete === undefined) record.checksum = checksumOf(name, id, record.user, record.input);
+      else record.incomplete = incomplete;
+      return sizeOf(record) <= this.#settings.bytesMax ? record : smallestRecord(record);
+    } catch (cause) {
+      this.#settings.onError(new Error(`the command ${name} is recorded without its input`, { cause }));
+      return smallestRecord(record);
+    }
+  }
+
+  #addUser(record: Draft, user: StoredRecord['user']): void {
+    const { userFields, userRules } = this.#settings;
+    for (const field of userFields) {
+      if (user[field] === undefined) record.unset = [...(record.unset ?? []), field];
+      else setOwn(record.user, field, copyForMeta(user[field]));
+    }
+    if (userRules !== undefined) record.userRules = storedRules(userRules, record.user);
+  }
+
+  #addInput(record: Draft, given: unknown): IncompleteReason | undefined {
+    if (given === undefined) return 'unread';
+    if (this.#command.isBuiltIn) return 'builtIn';
+    if (this.#command.omit === true) return 'omitted';
+    const input = copyForMeta(given);
+    const deleted = this.#omitted.reduce((count, path) => count + deletePath(input, path), 0);
+    record.input = input;
+    if (this.rules !== undefined) record.inputRules = storedRules(this.rules, input);
+    if (deleted > 0) return 'omitted';
+    if (this.#hasFreeOrder) record.order = propertyOrder(input);
+    return undefined;
+  }
+}
+
+/** What to store if a batch is refused with this record. Undefined if there is nothing left to leave out. */
+export function smallerRecord(record: StoredRecord): StoredRecord | undefined {
+  return record.incomplete === 'unstorable' ? undefined : smallestRecord(record);
+}
+
+function smallestRecord({ name, version, id, user, userRules }: StoredRecord): StoredRecord {
+  return { name, version, id, user: { id: user.id }, userRules, incomplete: 'unstorable' };
+}
+
+/** Outside a state machine, an input need not have a shape. */
+function shapeOfInput(codec: Codec): Shape {
+  try {
+    return shapeOf(codec);
+  } catch {
+    return { kind: 'plain' };
+  }
+}
+
+function copyForMeta(value: unknown): unknown {
+  const limits = new TraversalLimits('MetaInvalid');
+  // It will be inside `meta`, the record, and perhaps the user.
+  limits.depth = 3;
+  return copyPlain(value, 'MetaInvalid', limits);
+}
+
+function checkRule({ path, keyFields, fields }: PersonalRule, shape: Shape, omitted: readonly FieldPath[]): void {
+  const branches = shape.kind === 'union' ? shape.branches : [shape];
+  if (branches.some(({ kind }) => kind === 'list' || kind === 'tuple'))
+    throw invalid(path, 'needs an input that is an object, not a list');
+  const unknown = [...keyFields, ...fields.keys()].find((name) => !hasPath(shape, [name]));
+  if (unknown !== undefined) throw invalid(path, `the input has no field ${show(unknown)}`);
+  const missing = keyFields.find((name) => omitted.some(([first]) => first === name));
+  if (missing !== undefined) throw invalid(`${path}.key`, `${show(missing)} is in omit, but erasure needs the key`);
+}

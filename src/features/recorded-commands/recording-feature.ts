@@ -1,0 +1,17 @@
+import { recordBytes } from '../../log/command-record.js';
+import type { StoreParts } from '../../store/store-parts.js';
+import type { PublicTransaction } from '../../txn/transaction.js';
+import type { CommandRun } from './stored-record.js';
+
+/** Counts records toward the size of the window. The limits of the transaction have been checked by then. */
+export function addRecording({ transactions }: StoreParts): void {
+  transactions.hooks.add('stamp', (tx) => {
+    tx.bytes += recordBytes(tx.meta);
+  });
+}
+
+/** @param tx what a body got; it may have ended, and may be from another copy of memoir */
+export function runOf(tx: object): CommandRun {
+  const { offset, at, id } = (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction);
+  return { offset, at, id };
+}

@@ -1,0 +1,20 @@
+import { copyPlain, isPlainObject } from '../../codecs/values/plain-data.js';
+import type { PersonalRule } from '../events/personal-fields.js';
+import type { StoredRule } from './stored-record.js';
+
+/** Finds out whom data are about. @throws what a function in `key` throws */
+export function storedRules(rules: readonly PersonalRule[], data: unknown): readonly StoredRule[] {
+  const stored: StoredRule[] = [];
+  if (!isPlainObject(data)) return stored;
+  for (const { table, keyOf, keyFields, fields: replacements, from } of rules) {
+    const key = keyOf(data, undefined);
+    if (key === undefined || key === null) continue;
+    const fields: StoredRule['fields'][number][] = [];
+    for (const [name, value] of replacements) {
+      const source = from.get(name) ?? name;
+      fields.push(value === undefined ? [name, source] : [name, source, value]);
+    }
+    stored.push({ table, key: copyPlain(key, 'MetaInvalid'), keyFields, fields });
+  }
+  return stored;
+}
