@@ -10,6 +10,7 @@ export { sizeOf } from '../codecs/values/plain-data.js';
 export { plainToJson } from '../codecs/values/plain-json.js';
 export type { Firing, MachineTimers } from '../features/state-machines/machine-timers.js';
 export type { OldEvents } from '../features/events/old-events.js';
+export { checkRuleTable } from '../features/events/personal-fields.js';
 export { CommandRecorder, smallerRecord } from '../features/recorded-commands/command-recorder.js';
 export { recordSettings } from '../features/recorded-commands/record-options.js';
 export { runOf } from '../features/recorded-commands/recording-feature.js';

@@ -2,6 +2,7 @@ import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { copyPlain, getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Input } from '../../codecs/definitions/table-types.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
 
 /** Declares which fields of an event or of `meta` are personal, and whose they are. `erase` replaces exactly these. */
 export interface PersonalFields<D> {
@@ -83,6 +84,20 @@ function personalRule(path: string, given: unknown, known: readonly string[] | u
     ),
     from: new Map(Object.entries(from as Readonly<Record<string, string>>)),
   };
+}
+
+/** Checks a declaration against the definition of the table that it names. @throws `DefinitionInvalid` */
+export function checkRuleTable(
+  { path, table, keyFields, from }: PersonalRule,
+  definition: Pick<TableDefinition, 'primaryKey' | 'shape'> | undefined,
+): void {
+  if (definition === undefined) throw invalid(`${path}.table`, `the store has no table ${show(table)}`);
+  const { primaryKey, shape } = definition;
+  if (keyFields.length > 0 && keyFields.length !== primaryKey.length)
+    throw invalid(`${path}.key`, `must have a field for each part of the key of ${table} (${primaryKey.join(', ')})`);
+  for (const [name, field] of from)
+    if (shape.kind === 'record' && !shape.fields.some((one) => one.name === field))
+      throw invalid(`${path}.from.${name}`, `${table} has no field ${show(field)}`);
 }
 
 function keyFieldsOf(path: string, key: unknown): readonly string[] {

@@ -156,7 +156,7 @@ function checkRule(path: string, rule: unknown): void {
     throw invalidOption(path, 'must be { read } or { read, hide }');
 }
 
-function tableOf(view: View<Tables>, name: string): ServedTable {
+export function tableOf(view: View<Tables>, name: string): ServedTable {
   return (view as unknown as { [DEFINITION_OF](table: string): ServedTable })[DEFINITION_OF](name);
 }
 

@@ -1,5 +1,6 @@
-import { CommandRecorder, recordSettings } from '../../entries/internal.js';
+import { checkRuleTable, CommandRecorder, recordSettings } from '../../entries/internal.js';
 import { ENCODE_CALL } from '../../fsm/replicated-fsm.js';
+import { tableOf } from '../access/policy.js';
 import type { ServerParts } from '../route.js';
 import type { ServedCommand } from './served-command.js';
 
@@ -8,7 +9,7 @@ export function createRecorders(
   served: object,
   commands: readonly ServedCommand[],
   option: unknown,
-  { onError }: ServerParts,
+  { store, onError }: ServerParts,
 ): ReadonlyMap<string, CommandRecorder> | undefined {
   if (option === undefined || option === false) return undefined;
   const settings = recordSettings(option, onError);
@@ -20,5 +21,9 @@ export function createRecorders(
     const command = { name, version, codec: definition.codec, isBuiltIn: stack !== undefined, personal, omit };
     recorders.set(name, new CommandRecorder(command, settings));
   }
+  // Declarations are stored, so a wrong one cannot be corrected afterwards.
+  const ofInputs = [...recorders.values()].flatMap(({ rules = [] }) => rules);
+  for (const rule of [...(settings.userRules ?? []), ...ofInputs])
+    store.read((view) => checkRuleTable(rule, tableOf(view, rule.table)));
   return recorders;
 }

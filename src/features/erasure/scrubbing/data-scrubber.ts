@@ -102,8 +102,8 @@ export class DataScrubber {
     const context = origin.isOwn || [stream, event.data];
     const data =
       definition?.personal === undefined
-        ? this.#searched(event.data, fixed, context, place)
-        : this.#unsearched(this.#withoutDeclared(event, definition, stored, origin), fixed, place);
+        ? this.searched(event.data, fixed, context, place)
+        : this.unsearched(this.#withoutDeclared(event, definition, stored, origin), fixed, place);
     if (data !== event.data && stored.hasForeignSteps) throw foreignStepsError(type, offset);
     if (data !== event.data && stored.hasDropped !== true) this.check?.event(type, event.data, data);
     if (this.isGone(stream, { ...place, place: 'stream' }))
@@ -114,14 +114,14 @@ export class DataScrubber {
   meta(meta: Meta, { offset, isOwn }: Pick<Origin, 'offset' | 'isOwn'>): Meta {
     const place = { offset, place: 'meta' } as const;
     const { inMeta } = this.#declared;
-    if (inMeta.size === 0) return this.#searched(meta, WITHOUT_CODEC, isOwn || [meta], place);
+    if (inMeta.size === 0) return this.searched(meta, WITHOUT_CODEC, isOwn || [meta], place);
     const masked = this.#declared.meta(meta, offset);
     const partOf = (isDeclared: boolean): Meta =>
       Object.fromEntries(Object.entries(masked).filter(([name]) => inMeta.has(name) === isDeclared));
     const declared = partOf(true);
     const others = partOf(false);
-    const exact = this.#unsearched(declared, WITHOUT_CODEC, place);
-    const searched = this.#searched(others, WITHOUT_CODEC, isOwn || [meta], place);
+    const exact = this.unsearched(declared, WITHOUT_CODEC, place);
+    const searched = this.searched(others, WITHOUT_CODEC, isOwn || [meta], place);
     return exact === declared && searched === others ? masked : { ...exact, ...searched };
   }
 
@@ -133,7 +133,7 @@ export class DataScrubber {
   }
 
   /** @param context true if the data are about the erased row; otherwise, what may show that they are */
-  #searched<A>(data: A, fixed: FixedTexts, context: true | readonly unknown[], place: Place): A {
+  searched<A>(data: A, fixed: FixedTexts, context: true | readonly unknown[], place: Place): A {
     if (!this.all.occursIn(data, fixed)) return data;
     const isAbout = context === true || this.everywhere.isIn(context, fixed) || this.#keys.isIn(context, fixed);
     const certain = this.everywhere.replace(data, fixed);
@@ -145,7 +145,7 @@ export class DataScrubber {
   }
 
   /** In data that declare their personal fields, only texts that the caller has chosen are replaced. */
-  #unsearched<A>(data: A, fixed: FixedTexts, place: Place): A {
+  unsearched<A>(data: A, fixed: FixedTexts, place: Place): A {
     const replaced = this.#chosen.replace(data, fixed);
     if (this.everywhere.isIn(replaced, fixed))
       this.#findings.addDoubt({ ...place, reason: 'undeclared', isReplaced: false });

@@ -19,6 +19,10 @@ import { changeInline, isInlineName } from '../older-schemas/inline-values.js';
 import { SAME_NAMES, type StoredNames, type StoredTable } from '../older-schemas/stored-names.js';
 import type { UndefinedTables } from './undefined-tables.js';
 import { isFiring } from '../../timers/fire-timer.js';
+import { RECORD, withoutRecord } from '../../../log/command-record.js';
+import { storedRecordOf } from '../../recorded-commands/stored-record.js';
+import { RecordedRules } from '../targets/recorded-rules.js';
+import { RecordScrubber } from './record-scrubber.js';
 
 /** Changes batches and rows as if the erased values had never been there. */
 export class Scrubber {
@@ -35,6 +39,7 @@ export class Scrubber {
   /** The tables of projections. */
   readonly #folded: ReadonlySet<string>;
   readonly #data: DataScrubber;
+  readonly #records: RecordScrubber;
   /** The batches that are about the erased row, where copies of their events or `meta` must know that. */
   readonly #ownBatches: Set<number>;
   readonly #hasRules: boolean;
@@ -50,6 +55,7 @@ export class Scrubber {
     const { searched = Array.from(this.#folded, (table) => [table] as const) } = plan;
     this.searched = new Map(searched.map(([table, before = Infinity]) => [table, before]));
     this.#data = new DataScrubber(plan, { settings, patches, findings });
+    this.#records = new RecordScrubber(this.#data, new RecordedRules(patches, engine.tables));
     this.#ownBatches = new Set(plan.ownBatches);
     this.#hasRules = allRules(settings).some(({ table }) => patches.hasTable(table));
   }
@@ -108,9 +114,21 @@ export class Scrubber {
 
   /** Returns the same batch if it has no erased value. */
   batch(batch: AnyBatch, names = SAME_NAMES): AnyBatch {
+    if (batch.offset > this.last) return batch;
+    const record = storedRecordOf(batch.meta);
+    const rest = record === undefined ? batch : createBatch({ ...batch, meta: withoutRecord(batch.meta) });
+    const origin = this.#originOf(rest, names);
+    const scrubbed = this.#batchWithoutRecord(rest, origin, names);
+    if (record === undefined) return scrubbed;
+    // What has changed only in a projection says nothing about the command.
+    const erased = this.#records.record(record, origin, scrubbed !== rest && this.findings.changed.has(batch.offset));
+    if (erased !== record) this.findings.changed.add(batch.offset);
+    else if (scrubbed === rest) return batch;
+    return createBatch({ ...scrubbed, meta: { ...scrubbed.meta, [RECORD]: erased } });
+  }
+
+  #batchWithoutRecord(batch: AnyBatch, origin: Origin, names: StoredNames): AnyBatch {
     const { offset } = batch;
-    if (offset > this.last) return batch;
-    const origin = this.#originOf(batch, names);
     const changes = mapChanged(batch.changes, (change) => this.#change(change, offset, names));
     const events = mapChanged(batch.events, (event) => this.#event(event, origin, names));
     const meta = this.#data.timerKeys.replaceIn(this.#meta(batch, origin));

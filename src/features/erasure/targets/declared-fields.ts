@@ -1,11 +1,11 @@
 import type { EventDefinition } from '../../events/event.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { ErasureParts } from '../erasure-parts.js';
-import type { PersonalRule } from '../../events/personal-fields.js';
+import { checkRuleTable, type PersonalRule } from '../../events/personal-fields.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { getOwn } from '../../../codecs/values/plain-data.js';
 import type { AnyEvent, Meta } from '../../../log/batch.js';
-import { invalidDefinition as invalid, MemoirError, show } from '../../../platform/errors.js';
+import { MemoirError } from '../../../platform/errors.js';
 import type { EventOrigin } from '../../../codecs/evolution/migration-steps.js';
 import type { StoredEventType } from '../older-schemas/stored-names.js';
 import type { FieldValue, RowPatch } from './erasure-plan.js';
@@ -24,16 +24,7 @@ export function allRules({ events, personalMeta }: Declarations): readonly Perso
 
 /** A wrong name in a declaration would leave personal data where they are. @throws `DefinitionInvalid` */
 export function checkRules({ settings, engine }: ErasureParts): void {
-  for (const { path, table, keyFields, from } of allRules(settings)) {
-    const definition = engine.tables.get(table)?.definition;
-    if (definition === undefined) throw invalid(`${path}.table`, `the store has no table ${show(table)}`);
-    const { primaryKey, shape } = definition;
-    if (keyFields.length > 0 && keyFields.length !== primaryKey.length)
-      throw invalid(`${path}.key`, `must have a field for each part of the key of ${table} (${primaryKey.join(', ')})`);
-    for (const [name, field] of from)
-      if (shape.kind === 'record' && !shape.fields.some((one) => one.name === field))
-        throw invalid(`${path}.from.${name}`, `${table} has no field ${show(field)}`);
-  }
+  for (const rule of allRules(settings)) checkRuleTable(rule, engine.tables.get(rule.table)?.definition);
 }
 
 /** Replaces the fields of events and `meta` that are declared as personal, if they belong to an erased row. */
@@ -93,24 +84,30 @@ export class DeclaredFields {
     return rules.flatMap((rule) => {
       if (!this.#patches.hasTable(rule.table)) return [];
       const key = rule.keyOf(data, stream);
-      return this.#patchesOf(rule.table, key, offset).flatMap((patch) => replacementsFor(rule, patch, data));
+      return erasingPatches(this.#patches, rule.table, key, offset).flatMap((patch) =>
+        replacementsFor(rule, patch, data),
+      );
     });
-  }
-
-  /** The patches that erase a row, or fields of it. Those with a condition only remove references. */
-  #patchesOf(table: string, key: unknown, offset: number): readonly RowPatch[] {
-    if (key === undefined || key === null) return [];
-    try {
-      return this.#patches.at(table, key, offset).filter(({ where }) => where === undefined);
-    } catch (error) {
-      // `meta` can have any value where the key belongs.
-      if (error instanceof MemoirError && error.code === 'KeyInvalid') return [];
-      throw error;
-    }
   }
 }
 
-function replacementsFor({ keyFields, fields, from }: PersonalRule, patch: RowPatch, data: Row): FieldValue[] {
+/** The patches that erase a row, or fields of it. Those with a condition only remove references. */
+export function erasingPatches(patches: RowPatches, table: string, key: unknown, offset: number): readonly RowPatch[] {
+  if (key === undefined || key === null) return [];
+  try {
+    return patches.at(table, key, offset).filter(({ where }) => where === undefined);
+  } catch (error) {
+    // `meta` can have any value where the key belongs.
+    if (error instanceof MemoirError && error.code === 'KeyInvalid') return [];
+    throw error;
+  }
+}
+
+export function replacementsFor(
+  { keyFields, fields, from }: Pick<PersonalRule, 'keyFields' | 'fields' | 'from'>,
+  patch: RowPatch,
+  data: Row,
+): FieldValue[] {
   const erased = patch.fields?.map(([name]) => name);
   if (erased !== undefined) return [...fields].filter(([name]) => erased.includes(from.get(name) ?? name));
   const keyTexts = keyFields.filter((name) => !fields.has(name) && typeof data[name] === 'string');

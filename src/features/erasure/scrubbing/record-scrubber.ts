@@ -1,0 +1,81 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import { getOwn } from '../../../codecs/values/plain-data.js';
+import type { StoredRecord, StoredRule } from '../../recorded-commands/stored-record.js';
+import type { RecordedRules } from '../targets/recorded-rules.js';
+import { withFields } from '../targets/row-patches.js';
+import { WITHOUT_CODEC } from '../texts/fixed-texts.js';
+import { ERASED_TEXT } from '../texts/old-texts.js';
+import type { DataScrubber, Origin } from './data-scrubber.js';
+
+/** The input or the user of a record, with the declarations that still apply to it. */
+interface Declared {
+  readonly data: unknown;
+  readonly rules: readonly StoredRule[] | undefined;
+}
+
+/** Erases values from recorded commands, by the declarations in the records and by searching for old texts. */
+export class RecordScrubber {
+  readonly #data: DataScrubber;
+  readonly #rules: RecordedRules;
+
+  constructor(data: DataScrubber, rules: RecordedRules) {
+    this.#data = data;
+    this.#rules = rules;
+  }
+
+  /**
+   * Returns the same record if it stays as it is. Any other is incomplete.
+   *
+   * @param isBatchChanged true if values were erased from the rest of its batch, which a replay would bring back
+   */
+  record(record: StoredRecord, origin: Origin, isBatchChanged: boolean): StoredRecord {
+    const { offset } = origin;
+    const place = { offset, place: 'meta' } as const;
+    const context = origin.isOwn || [record.id, record.user, record.input];
+    const search = (data: unknown) => this.#data.searched(data, WITHOUT_CODEC, context, place);
+    const replaceChosen = (data: unknown) => this.#data.unsearched(data, WITHOUT_CODEC, place);
+    const scrubInput = record.inputRules === undefined ? search : replaceChosen;
+    const input = this.#scrubbed({ data: record.input, rules: record.inputRules }, offset, scrubInput);
+    const user = this.#user(record, origin, search);
+    const parts = {
+      id: search(record.id),
+      input: input.data,
+      inputRules: input.rules,
+      user: user.data,
+      userRules: user.rules,
+    };
+    const isSame = Object.entries(parts).every(([name, part]) => part === record[name as keyof typeof parts]);
+    if (isSame && (!isBatchChanged || record.incomplete !== undefined)) return record;
+    const erased = { ...record, ...parts, incomplete: 'erased', checksum: undefined, order: undefined };
+    const entries = Object.entries(erased).filter(([, part]) => part !== undefined);
+    return Object.fromEntries(entries) as unknown as StoredRecord;
+  }
+
+  /** The id is erased as `meta.actor` is, and takes all other fields with it. */
+  #user({ user, userRules }: StoredRecord, origin: Origin, search: (data: unknown) => unknown): Declared {
+    const { actor = ERASED_TEXT } = this.#data.meta({ actor: String(user.id) }, origin);
+    const scrubbed = this.#scrubbed({ data: user, rules: userRules }, origin.offset, search);
+    const { id = ERASED_TEXT } = scrubbed.data as Row;
+    if (id !== user.id) return { data: { id }, rules: undefined };
+    return actor === String(id) ? scrubbed : { data: { id: actor }, rules: undefined };
+  }
+
+  #scrubbed({ data: given, rules }: Declared, offset: number, replaceTexts: (data: unknown) => unknown): Declared {
+    if (rules === undefined || rules.length === 0) return { data: replaceTexts(given), rules };
+    const fields = rules.flatMap((rule) => this.#rules.replacements(rule, given as Row, offset));
+    let data = replaceTexts(withFields(given as Row, fields, undefined)) as Row;
+    // A rule has a copy of its key, and goes with that. No later erasure could find its fields, so they go, too.
+    const losesKey = (rule: StoredRule): boolean =>
+      this.#rules.isGone(rule, offset) ||
+      rule.keyFields.some((name) => !equalPlain(getOwn(data, name), getOwn(given as Row, name))) ||
+      (rule.keyFields.length === 0 && this.#data.everywhere.isIn(rule.key));
+    let kept = rules;
+    for (let lost = kept.find(losesKey); lost !== undefined; lost = kept.find(losesKey)) {
+      const all = lost.fields.map(([name, , value]) => [name, value] as const);
+      data = withFields(data, all, undefined);
+      kept = kept.toSpliced(kept.indexOf(lost), 1);
+    }
+    return { data, rules: kept };
+  }
+}
