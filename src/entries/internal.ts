@@ -6,7 +6,7 @@ export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';
 export type { FieldShape } from '../codecs/shapes/shape.js';
 export { outputCodec } from '../codecs/standard-schema/output-codec.js';
 export { equalPlain } from '../codecs/values/equality.js';
-export { sizeOf } from '../codecs/values/plain-data.js';
+export { cloneData, sizeOf } from '../codecs/values/plain-data.js';
 export { plainToJson } from '../codecs/values/plain-json.js';
 export type { Firing, MachineTimers } from '../features/state-machines/machine-timers.js';
 export type { OldEvents } from '../features/events/old-events.js';

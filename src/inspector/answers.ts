@@ -145,6 +145,8 @@ export interface BatchAnswer extends BatchLine {
   readonly shown: readonly ShownChange[];
   readonly eventData: readonly { readonly type: string; readonly stream?: string; readonly data: Shown }[];
   readonly eventCount: number;
+  /** The recorded command, if the batch has one. */
+  readonly command?: Shown;
 }
 
 /** The first state for which a condition holds, or where the search goes on. */

@@ -23,6 +23,7 @@ import { pending } from './features/pending.js';
 import { personalFields } from './features/personal-fields.js';
 import { projections } from './features/projections.js';
 import { rebuilds } from './features/rebuilds.js';
+import { recordedCommands } from './features/recorded-commands.js';
 import { references } from './features/references.js';
 import { reopening } from './features/reopening.js';
 import { restore } from './features/restore.js';
@@ -62,6 +63,7 @@ export const features = [
   liveDeltas,
   syncedClients,
   servedCommands,
+  recordedCommands,
   consumers,
   namedConsumers,
   addedTables,

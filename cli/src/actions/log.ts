@@ -1,3 +1,6 @@
+import { recordedCommand } from 'memoir';
+import { withoutRecord } from 'memoir/internal';
+
 import { changesOf, ChangeJson, changeText, type AnyChange } from '../output/changes.js';
 import { Source, type SourceOptions, type AnyBatch } from '../data/source.js';
 import { LineWriter, printable, type Terminal } from '../output/terminal.js';
@@ -58,16 +61,27 @@ function batchText(terminal: Terminal, batch: AnyBatch, changes: readonly AnyCha
   const { offset, at, id, hasGeneratedId, meta } = batch;
   const about = [
     ...(id === undefined || hasGeneratedId === true ? [] : [`id ${id}`]),
-    ...Object.entries(meta).map(
+    ...Object.entries(withoutRecord(meta)).map(
       ([name, value]) => `${name} ${typeof value === 'string' ? value : shownText(terminal, value)}`,
     ),
   ];
   const events = batch.events as readonly { readonly type: string; readonly data: unknown }[];
   return [
     [`${offset}  ${new Date(at).toISOString()}`, ...about].join('  '),
+    ...commandLines(terminal, batch),
     ...changes.map((change) => `    ${changeText(terminal, change)}`),
     ...events.map(({ type, data }) => `    event ${type}  ${shownText(terminal, data)}`),
   ]
     .map(printable)
     .join('\n');
+}
+
+function commandLines(terminal: Terminal, batch: AnyBatch): readonly string[] {
+  const command = recordedCommand(batch);
+  if (command === undefined) return [];
+  const { input, user, incomplete } = command;
+  const parts = [`user ${shownText(terminal, user)}`];
+  if (input !== undefined) parts.push(`input ${shownText(terminal, input)}`);
+  if (incomplete !== undefined) parts.push(`incomplete: ${incomplete}`);
+  return [`    ${parts.join('  ')}`];
 }

@@ -2,7 +2,6 @@ import type { Codec } from '../../codecs/values/codec.js';
 import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import { copyPlain, setOwn, sizeOf } from '../../codecs/values/plain-data.js';
-import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import type { User } from '../../protocol/caller.js';
 import { personalRules, type PersonalRule } from '../events/personal-fields.js';
@@ -68,7 +67,7 @@ export class CommandRecorder {
     const { userFields, userRules } = this.#settings;
     for (const field of userFields) {
       if (user[field] === undefined) record.unset = [...(record.unset ?? []), field];
-      else setOwn(record.user, field, copyForMeta(user[field]));
+      else setOwn(record.user, field, copyPlain(user[field], 'MetaInvalid'));
     }
     if (userRules !== undefined) record.userRules = storedRules(userRules, record.user);
   }
@@ -77,7 +76,7 @@ export class CommandRecorder {
     if (given === undefined) return 'unread';
     if (this.#command.isBuiltIn) return 'builtIn';
     if (this.#command.omit === true) return 'omitted';
-    const input = copyForMeta(given);
+    const input = copyPlain(given, 'MetaInvalid');
     const deleted = this.#omitted.reduce((count, path) => count + deletePath(input, path), 0);
     record.input = input;
     if (this.rules !== undefined) record.inputRules = storedRules(this.rules, input);
@@ -103,13 +102,6 @@ function shapeOfInput(codec: Codec): Shape {
   } catch {
     return { kind: 'plain' };
   }
-}
-
-function copyForMeta(value: unknown): unknown {
-  const limits = new TraversalLimits('MetaInvalid');
-  // It will be inside `meta`, the record, and perhaps the user.
-  limits.depth = 3;
-  return copyPlain(value, 'MetaInvalid', limits);
 }
 
 function checkRule({ path, keyFields, fields }: PersonalRule, shape: Shape, omitted: readonly FieldPath[]): void {

@@ -1,3 +1,5 @@
+import { recordedCommand } from '../../entries/index.js';
+import { withoutRecord } from '../../entries/internal.js';
 import type { BatchLine } from '../answers.js';
 import { offsetAsked, type Answer } from '../inspected.js';
 import { CELL, cutText, DETAIL, shown, shownChange, shownFields } from '../shown.js';
@@ -40,8 +42,10 @@ export const batchAnswer: Answer<'batch'> = (inspected, parameters) => {
   const batch = inspected.source.batch(offsetAsked(inspected, parameters));
   const from = parameters.count('from', 0);
   const { changes, events } = batch;
+  const command = recordedCommand(batch);
   return {
     ...batchLine(batch),
+    ...(command !== undefined && { command: shown(command, DETAIL) }),
     from,
     shown: changes.slice(from, from + CHANGES_MAX).map(shownChange),
     eventData: events.slice(0, CHANGES_MAX).map(({ type, stream, data }) => ({
@@ -58,7 +62,7 @@ export function batchLine({ offset, at, id, hasGeneratedId, meta, changes, event
     offset,
     at,
     ...(id !== undefined && hasGeneratedId !== true && { id: cutText(id, CELL.text) }),
-    meta: shownFields(meta, CELL),
+    meta: shownFields(withoutRecord(meta), CELL),
     changes: changes.length,
     first: changes.slice(0, FIRST).map(shownChange),
     events: events.slice(0, FIRST).map(({ type }) => type),

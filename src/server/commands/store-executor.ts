@@ -2,7 +2,7 @@ import { Rejection } from '../../commands/rejection.js';
 import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../commands/run-once.js';
 import { MemoirError } from '../../entries/index.js';
 import type { ErrorCode, Meta, Tables, Transaction } from '../../entries/index.js';
-import { RECORD, runOf, smallerRecord } from '../../entries/internal.js';
+import { cloneData, RECORD, runOf, smallerRecord } from '../../entries/internal.js';
 import { ProblemError } from '../http/problems.js';
 import { EventLoader } from './event-loader.js';
 import type { Executed, Job, Work } from './executor.js';
@@ -112,8 +112,10 @@ function mayBeDueToMeta(error: unknown): boolean {
   return error instanceof MemoirError && (error.code === 'BatchTooLarge' || error.code === 'MetaInvalid');
 }
 
-function handlerWork({ command, input, call }: Job): Work {
-  return { run: (tx) => command.definition.handler(tx, input as never, infoOfCall(call, tx.at)) };
+function handlerWork({ command, input, call, record }: Job): Work {
+  // A handler can run again after it has changed its input. Each run must get what is recorded.
+  const inputOfRun = () => (record === undefined ? input : cloneData(input));
+  return { run: (tx) => command.definition.handler(tx, inputOfRun() as never, infoOfCall(call, tx.at)) };
 }
 
 /** The outcome stays open, and the client sends the command again. */

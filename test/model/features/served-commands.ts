@@ -67,7 +67,8 @@ export const servedCommands = feature({
       const limits = { outcomeBytesPerUser: limit, requestsPerSecond: Infinity };
       const authenticate = ({ headers }: Request) => ({ user: { id: headers.get('user') } });
       const onError = (error: unknown): unknown => errors.push(error);
-      const all = { ...options, commands, limits, retention: { idMs: ID_MS }, authenticate, onError };
+      const record = world.features.has('recorded commands');
+      const all = { ...options, commands, record, limits, retention: { idMs: ID_MS }, authenticate, onError };
       if (!handlers.has(store)) handlers.set(store, serve(served as never, all as never));
       return handlers.get(store)!;
     }

@@ -4,6 +4,7 @@ import { expectMatch } from '../harness/match.js';
 import { statement } from '../harness/part.js';
 import type { Event } from '../harness/store-types.js';
 import { eventTypes, expectEvents } from './events.js';
+import { withoutRecord } from '../../../src/log/command-record.js';
 
 const STREAM = 'north-east';
 
@@ -44,7 +45,15 @@ export const streamsAsState = feature({
           const { type, data } = (events as readonly Event[]).find(
             (e) => e.stream === STREAM && e.position === position,
           )!;
-          expectMatch('an event of the state', found[i], { offset, at, id, meta, type, data, position });
+          expectMatch('an event of the state', found[i], {
+            offset,
+            at,
+            id,
+            meta: withoutRecord(meta),
+            type,
+            data,
+            position,
+          });
         }
       }
     },

@@ -27,7 +27,7 @@ export class BatchPanel implements Part {
   }
 
   #show(batch: BatchAnswer): void {
-    const { offset, at, id, meta, changes, shown, eventData, eventCount } = batch;
+    const { offset, at, id, meta, command, changes, shown, eventData, eventCount } = batch;
     const list = h('ol', { className: 'changes' }, ...shown.map((change) => this.#change(change)));
     this.element.scrollTop = 0;
     this.element.replaceChildren(
@@ -45,6 +45,7 @@ export class BatchPanel implements Part {
         ...(id === undefined ? [] : [h('span', {}, dim('id '), valueNode(id))]),
       ),
       this.#actions(offset),
+      ...(command === undefined ? [] : [h('h3', {}, 'Command'), valueNode(command)]),
       h('h3', {}, countOf(changes, 'row')),
       list,
       ...(shown.length < changes ? [this.#more(offset, list)] : []),
