@@ -205,7 +205,7 @@ describe('a record', () => {
       tx.accounts.insert({ id: 'a', owner: 'ada', balance: 0 });
       tx.emit('Opened', { id: 'a' }, { stream: 'a' });
     });
-    const visible = { access: { accounts: true }, events: { Opened: true }, meta: ['command', 'memoirRecord'] };
+    const visible = { access: { accounts: { read: true } }, meta: ['command', 'memoirRecord'] };
     const handler = serve(store, { commands: { emit }, authenticate, record: true, ...visible } as never);
     await poster(handler)({ id: '1', name: 'emit', input: 'private' });
     expect(recordedCommand(store.batch(1))?.input).toBe('private');
