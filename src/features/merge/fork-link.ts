@@ -1,0 +1,29 @@
+import type { BatchReader } from '../../log/archive.js';
+import type { Abort } from '../../platform/abort.js';
+import type { Pacer } from '../../platform/pacer.js';
+import type { EncodingParts } from '../encoding/encoding-feature.js';
+
+/** The key of the `ForkLink` of a fork. */
+export const FORK_LINK = Symbol.for('memoir.forkLink');
+
+/** What merges and replays need of a fork. */
+export interface ForkLink<Parts = EncodingParts> {
+  /** Compare it with the parts of a store to tell whether that is the parent. */
+  readonly parent: Parts;
+  readonly parts: Parts;
+  /** True if the fork was given definitions of its own. */
+  readonly isConverted: boolean;
+  /** The parent's offset that merges compare with. It begins at the origin, and a replay moves it forward. */
+  base: number;
+  /** The fork's own head when `base` was set. */
+  headAtBase: number;
+  /** Call after each wait. @throws `StoreClosed`; `LineageChanged` if the fork was restored */
+  check(): void;
+  /** Reads the parent's batches, also those after the origin, under the fork's definitions. */
+  parentBatches(pacer: Pacer): BatchReader;
+  /** Another fork of the parent, with the same definitions. The caller must close it. */
+  parentAt(offset: number, signal?: Abort): Promise<ForkLink<Parts>>;
+  /** Sets the fork's clock, and fires no timers. A transaction is never dated before the previous one. */
+  setTime(at: number): void;
+  close(): void;
+}
