@@ -107,14 +107,17 @@ function copyArray(value: readonly unknown[], code: ErrorCode, limits: Traversal
 function copyFields(value: object, code: ErrorCode, limits: TraversalLimits): Record<string, unknown> {
   if (!isPlainObject(value)) throw new ValueError(code, 'is an instance of a class; use a plain object');
   const copy: Record<string, unknown> = {};
-  for (const name of Reflect.ownKeys(value)) {
+  // Both calls together take less time than `Reflect.ownKeys` (Node 20).
+  const [symbol] = Object.getOwnPropertySymbols(value);
+  if (symbol !== undefined)
+    throw atPath(new ValueError(code, 'is named by a symbol, which is not data'), String(symbol), code);
+  for (const name of Object.getOwnPropertyNames(value)) {
     try {
-      if (typeof name === 'symbol') throw new ValueError(code, 'is named by a symbol, which is not data');
       if (!name.isWellFormed()) throw new ValueError(code, 'has a lone surrogate in its name');
       const item = value[name];
       if (item !== undefined) setOwn(copy, name, copyPlain(item, code, limits));
     } catch (error) {
-      throw atPath(error, String(name), code);
+      throw atPath(error, name, code);
     }
   }
   return copy;

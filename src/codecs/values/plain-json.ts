@@ -52,9 +52,23 @@ function objectText(value: object | null): string {
   const names = Object.keys(data);
   // Most batches have no `meta`.
   if (names.length === 0) return '{}';
-  names.sort();
+  sortNames(names);
   const escape = names.length === 1 && names[0]!.startsWith('$') ? '$' : '';
-  return `{${names.map((name) => `${stringToJson(escape + name)}:${plainToJson(data[name])}`).join()}}`;
+  let text = '';
+  for (const name of names)
+    text += `${text === '' ? '{' : ','}${stringToJson(escape + name)}:${plainToJson(data[name])}`;
+  return `${text}}`;
+}
+
+/** Sorts a few names by insertion, which is several times as fast as `sort`. */
+function sortNames(names: string[]): void {
+  if (names.length > 12) return void names.sort();
+  for (let i = 1; i < names.length; i++) {
+    const name = names[i]!;
+    let to = i;
+    for (; to > 0 && names[to - 1]! > name; to--) names[to] = names[to - 1]!;
+    names[to] = name;
+  }
 }
 
 /** Reads plain data from the result of `JSON.parse`. @throws `ValueError` `Damaged` */
