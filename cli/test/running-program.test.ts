@@ -102,6 +102,30 @@ it('undo opens the folder with the definitions if no program does', async () => 
   expect(await memoir('undo', dir, '0')).toMatchObject({ code: 2 });
 });
 
+it.each([true, false])('undo merges a range, after a dry run (the program runs: %s)', async (isRunning) => {
+  await using program = await running([]);
+  const { dir, store } = program;
+  await store.transact((tx) => [tx.tasks.update('t1', { priority: 1 }), tx.emit('Shipped', { task: 't1' })], {
+    meta: { actor: 'ada' },
+  });
+  await store.transact((tx) => tx.tasks.update('t1', { priority: 2, note: 'later' }));
+  if (!isRunning) await program[Symbol.asyncDispose]();
+  const undo = (...args: string[]) => memoir('undo', dir, '3', '--definitions', modulePath, ...args);
+  const range = ['--merge', '--actor', 'ada', '--keep-events'];
+
+  expect((await undo()).err).toContain('with --merge');
+  expect((await undo('--actor', 'ada')).code).toBe(2);
+  expect((await undo(...range)).err).toContain('pass --resolve');
+  expect(await undo(...range, '--dry-run')).toMatchObject({
+    code: 6,
+    out: expect.stringMatching(/^conflict tasks "t1" .*base.*1.*ours.*2.*theirs.*7/) as string,
+  });
+  const preview = await undo(...range, '--to', '3', '--dry-run', '--json');
+  expect(JSON.parse(preview.out)).toMatchObject({ changes: [{ after: { done: false } }], conflicts: [] });
+  expect((await undo(...range, '--resolve', 'ours')).out).toMatch(/^batch 6 undoes the batches of ada/);
+  expect((await memoir('diff', dir, '5', '6')).out).toMatch(/"t1" +done: true → false\n/);
+});
+
 it('a control socket is only for the same user, and replaces one that a crash has left', async () => {
   const dir = join(scratch(), 'data');
   await writeTasks(dir);

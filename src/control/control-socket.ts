@@ -4,9 +4,16 @@ import type { Socket } from 'node:net';
 import { basename, join, resolve } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 
-import { MemoirError, messageOf } from '../entries/index.js';
+import { MemoirError, messageOf, type MergePreview } from '../entries/index.js';
 import { equalPlain } from '../entries/internal.js';
-import { socketPath, type ControlAnswer, type ControlRequest, type KeyedRow, type Reply } from './messages.js';
+import {
+  socketPath,
+  type AnyTables,
+  type ControlAnswer,
+  type ControlRequest,
+  type KeyedRow,
+  type Reply,
+} from './messages.js';
 
 /** A store with a durable log, from `openStore`. */
 export interface ControlledStore {
@@ -146,7 +153,7 @@ async function answerRequest(
 ): Promise<void> {
   let reply: Reply;
   try {
-    reply = { answer: await perform(store, deserialize(await readAll(request)) as ControlRequest) };
+    reply = { answer: await performRequest(store, deserialize(await readAll(request)) as ControlRequest) };
   } catch (error) {
     reply = refusal(error);
   }
@@ -172,12 +179,40 @@ async function readAll(request: IncomingMessage): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-async function perform(store: ControlledStore | ControlledSyncStore, request: ControlRequest): Promise<ControlAnswer> {
+/**
+ * Performs a request on a store of this process, as its control socket would.
+ *
+ * @param store a store with a durable log
+ * @param request what to do; see {@link ControlRequest}
+ * @returns the answer that `askProgram` would get
+ * @throws (rejects) the errors of the store
+ *
+ * @example
+ * ```ts
+ * import { mkdtempSync } from 'node:fs';
+ * import { tmpdir } from 'node:os';
+ * import { join } from 'node:path';
+ * import * as t from 'io-ts';
+ * import { openStore, table } from 'memoir';
+ * import { performRequest } from 'memoir/control';
+ * import { fileLog } from 'memoir/log/file';
+ *
+ * const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+ * await using store = await openStore({ tables, log: fileLog({ dir: mkdtempSync(join(tmpdir(), 'notes-')) }) });
+ * console.log((await performRequest(store, { kind: 'ping' })).offset); // 0
+ * ```
+ */
+export async function performRequest(
+  store: ControlledStore | ControlledSyncStore,
+  request: ControlRequest,
+): Promise<ControlAnswer> {
   switch (request.kind) {
     case 'ping':
       return { offset: store.head, changes: 0, ...(store.lineage !== undefined && { lineage: store.lineage }) };
     case 'undo':
       return answerOf(await store.undo(request.offset, { meta: request.meta } as never));
+    case 'undoWith':
+      return undoWith(store, request);
     case 'write': {
       const body = (tx: unknown): void => {
         const table = (tx as Readonly<Record<string, Partial<TableWriter> | undefined>>)[request.table];
@@ -195,6 +230,19 @@ async function perform(store: ControlledStore | ControlledSyncStore, request: Co
         'the program does not know this request: it has another version of memoir',
       );
   }
+}
+
+async function undoWith(
+  store: ControlledStore | ControlledSyncStore,
+  { target, merge, resolve: side, keepEvents, dryRun, meta }: Extract<ControlRequest, { kind: 'undoWith' }>,
+): Promise<ControlAnswer> {
+  const compensate = keepEvents === true ? () => undefined : undefined;
+  const options = { merge, resolve: side && (() => side), compensate, dryRun, meta };
+  const result = await store.undo(target as never, options as never);
+  if (dryRun !== true) return answerOf(result);
+  const { changes, conflicts, resolved, violations } = result as MergePreview<AnyTables>;
+  const preview = { changes, conflicts, resolved, violations: violations.map(messageOf) };
+  return { offset: store.head, changes: 0, preview };
 }
 
 function answerOf(batch: unknown): ControlAnswer {

@@ -1,6 +1,16 @@
 import { join, relative, resolve } from 'node:path';
 
-import { MemoirError, type ErrorCode, type ErrorFields, type Meta } from '../entries/index.js';
+import {
+  MemoirError,
+  type ErrorCode,
+  type ErrorFields,
+  type MergePreview,
+  type Meta,
+  type Table,
+  type UndoRange,
+} from '../entries/index.js';
+
+export type AnyTables = Readonly<Record<string, Table<Readonly<Record<string, unknown>>>>>;
 
 /** A row to write, with its primary key as `get` takes it. `key` is omitted if the row lacks a field of the key. */
 export interface KeyedRow {
@@ -20,7 +30,19 @@ export type ControlRequest =
       readonly onConflict: 'refuse' | 'replace' | 'skip';
       readonly meta: Meta;
     }
-  | { readonly kind: 'undo'; readonly offset: number; readonly meta: Meta };
+  | { readonly kind: 'undo'; readonly offset: number; readonly meta: Meta }
+  /** An undo with options. It has a kind of its own, so that a program which does not know them refuses it. */
+  | {
+      readonly kind: 'undoWith';
+      readonly target: number | UndoRange;
+      readonly merge?: boolean;
+      /** The side that wins all conflicts. */
+      readonly resolve?: 'ours' | 'theirs' | undefined;
+      /** Undoes batches with events too, and emits nothing to compensate for them. */
+      readonly keepEvents?: boolean;
+      readonly dryRun?: boolean;
+      readonly meta: Meta;
+    };
 
 /** The answer to a `ControlRequest`. */
 export interface ControlAnswer {
@@ -30,6 +52,10 @@ export interface ControlAnswer {
   readonly changes: number;
   /** The id of the program's log. Only in the answer to `ping`, and not from programs before memoir 0.4. */
   readonly lineage?: string;
+  /** Only in the answer to a dry run: its `MergePreview`, with the messages of the violations. */
+  readonly preview?: Pick<MergePreview<AnyTables>, 'changes' | 'conflicts' | 'resolved'> & {
+    readonly violations: readonly string[];
+  };
 }
 
 /** An answer, or an error of memoir without its stack. */

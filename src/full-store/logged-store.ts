@@ -3,7 +3,7 @@ import type { Tables } from '../codecs/definitions/table-types.js';
 import type { NamedConsumerMethods } from '../features/consumers/consumer-types.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import type { FirstState } from '../features/past-states/past-types.js';
-import type { Undone, UndoOptions } from '../features/undo/undo-types.js';
+import type { UndoRange } from '../features/undo/undo-types.js';
 import { MemoirError } from '../platform/errors.js';
 import type { ConsumerPosition } from '../log/byte-log.js';
 import type { AnyHandler, Consumption } from '../features/consumers/consumer.js';
@@ -16,7 +16,6 @@ import {
 import { firstInLog } from '../features/past-states/first-in-log.js';
 import type { Condition } from '../features/past-states/first-where.js';
 import type { View } from '../projections/views/view-types.js';
-import type { Outcome } from '../store/store-types.js';
 import { WritableStore, type WritableStoreParts } from './writable-store.js';
 import type { DurableWriter } from './writers/durable-writer.js';
 import type { FullWriter } from './writers/full-writer.js';
@@ -58,8 +57,8 @@ export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boo
   }
 
   /** Rejects with errors that a store in memory throws, unless transactions are synchronous here, too. */
-  override undo<A>(point: number | Position, options?: UndoOptions<S, E, A>): Outcome<IsAsync, Undone<S, E, A>> {
-    const run = () => super.undo(point, options);
+  override undo(target: number | Position | UndoRange, options?: object): never {
+    const run = () => super.undo(target, options);
     return this.#parts.isSync === true ? run() : (promiseOf(run) as ReturnType<typeof run>);
   }
 

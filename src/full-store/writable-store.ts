@@ -4,7 +4,7 @@ import { copyGraph } from '../codecs/values/copy-graph.js';
 import type { AsyncBody } from '../features/async-transactions/async-types.js';
 import type { ErasureReceipt } from '../features/erasure/erasure-types.js';
 import type { Projection } from '../features/derived-tables/definition/projection-types.js';
-import type { UndoMethod, Undone, UndoOptions } from '../features/undo/undo-types.js';
+import type { UndoMethod, UndoRange } from '../features/undo/undo-types.js';
 import { undo } from '../features/undo/undo.js';
 import { type Position } from '../log/position.js';
 import { IS_ASYNC } from '../store/is-async.js';
@@ -99,8 +99,9 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     }
   }
 
-  undo<A>(point: number | Position, options: UndoOptions<S, E, A> = {}): Outcome<IsAsync, Undone<S, E, A>> {
-    return undo(this.#parts, this.#writer, point, options) as Outcome<IsAsync, Undone<S, E, A>>;
+  /** The type of the result depends on the options: see `UndoMethod`. */
+  undo(target: number | Position | UndoRange, options: object = {}): never {
+    return undo(this.#parts, this.#writer, target, options) as never;
   }
 
   /** For `undoStacks`. */

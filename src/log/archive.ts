@@ -88,6 +88,8 @@ export interface Archive {
   /** The error for a batch below a floor that can be read, but only with a promise; undefined for other batches. */
   asyncReadError(requested: number, floor: number): MemoirError | undefined;
   batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo>;
+  /** Like `batchToUndo`, but faster for many batches. */
+  undoReader?(pacer: Pacer): (offset: number) => Steps<BatchToUndo>;
   /** The batches that may change a row; undefined if no index helps, so that all have to be read. */
   batchesOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined>;
   /** Undefined unless `isSync`. */

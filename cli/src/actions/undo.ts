@@ -1,36 +1,57 @@
-import type { ControlAnswer } from 'memoir/control';
+import { performRequest, type ControlAnswer, type ControlRequest } from 'memoir/control';
 
 import { loadDefinitions } from '../data/definitions.js';
-import { EXIT, Failure } from '../failure.js';
+import { EXIT, Failure, isMemoirError } from '../failure.js';
 import { locate, type DataOptions } from '../data/locate.js';
 import type { StoredLog } from '../data/stored-log.js';
 import type { Terminal } from '../output/terminal.js';
+import { printPreview } from '../output/undo-preview.js';
 
 interface Options extends DataOptions {
   readonly definitions?: string;
   readonly json?: boolean;
+  readonly merge?: boolean;
+  readonly actor?: string;
+  readonly to?: number;
+  readonly resolve?: 'ours' | 'theirs';
+  readonly keepEvents?: boolean;
+  readonly dryRun?: boolean;
 }
 
 const META = { actor: 'memoir undo' };
 
-export async function runUndo(
-  terminal: Terminal,
-  data: string,
-  offset: number,
-  { definitions, json = false, ...options }: Options,
-): Promise<void> {
+export async function runUndo(terminal: Terminal, data: string, offset: number, options: Options): Promise<void> {
+  const { definitions, json = false, actor, to } = options;
+  const request = requestOf(offset, options);
   const stored = await locate(data, options);
   await stored.inspect();
-  const request = { kind: 'undo', offset, meta: META } as const;
-  const undone = (await stored.askProgram(request)) ?? (await undoInLog(stored, offset, definitions));
+  const { preview, ...undone } = await send(stored, request, definitions).catch(explainConflicts);
+  if (preview !== undefined) {
+    await printPreview(terminal, preview, json);
+    if (preview.conflicts.length + preview.violations.length === 0) return;
+    throw new Failure(EXIT.refused, 'the undo would be refused');
+  }
   const rows = `${undone.changes} ${undone.changes === 1 ? 'row' : 'rows'}`;
+  const what = actor === undefined ? `batch ${offset}` : `the batches of ${actor} from ${offset} to ${to ?? 'the end'}`;
   const text = json
-    ? JSON.stringify({ undoes: offset, ...undone })
-    : `batch ${undone.offset} undoes batch ${offset}: ${rows} restored`;
+    ? JSON.stringify({ undoes: actor === undefined ? offset : { from: offset, to, actor }, ...undone })
+    : `batch ${undone.offset} undoes ${what}: ${rows} restored`;
   await terminal.write(`${text}\n`);
 }
 
-async function undoInLog(stored: StoredLog, offset: number, module: string | undefined): Promise<ControlAnswer> {
+function requestOf(offset: number, options: Options): ControlRequest {
+  const { merge = false, dryRun = false, keepEvents = false, actor, to, resolve } = options;
+  if (to !== undefined && actor === undefined) throw new Failure(EXIT.usage, '--to needs --actor');
+  if (!merge && (actor ?? resolve) !== undefined) throw new Failure(EXIT.usage, '--actor and --resolve need --merge');
+  if (!merge && !dryRun && !keepEvents) return { kind: 'undo', offset, meta: META };
+  const target = actor === undefined ? offset : { from: offset, to, actor };
+  return { kind: 'undoWith', target, merge, resolve, keepEvents, dryRun, meta: META };
+}
+
+/** Lets the running program perform the request, or else opens the log. */
+async function send(stored: StoredLog, request: ControlRequest, module: string | undefined): Promise<ControlAnswer> {
+  const answer = await stored.askProgram(request);
+  if (answer !== undefined) return answer;
   if (module === undefined)
     throw new Failure(
       EXIT.usage,
@@ -39,9 +60,17 @@ async function undoInLog(stored: StoredLog, offset: number, module: string | und
     );
   const store = await stored.openToWrite(await loadDefinitions(module));
   try {
-    const undone = await store.undo(offset, { meta: META });
-    return { offset: undone.offset, changes: undone.changes.length };
+    return await performRequest(store, request);
   } finally {
     await store.close();
   }
+}
+
+function explainConflicts(error: unknown): never {
+  if (!isMemoirError(error) || error.code !== 'Conflict') throw error;
+  const message = error.message
+    .replace('`resolve`', '--resolve')
+    .replace('`dryRun`', '--dry-run')
+    .replace('`merge: true`', '--merge');
+  throw new Failure(EXIT.refused, message);
 }

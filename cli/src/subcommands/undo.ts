@@ -1,4 +1,4 @@
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
 import { controlOption, examples, jsonOption } from '../options/command-options.js';
@@ -7,11 +7,22 @@ import type { Terminal } from '../output/terminal.js';
 export function undoCommand(terminal: Terminal): Command {
   return new Command('undo')
     .description(
-      'Restore the rows that a batch has changed, in a new batch. Refused if one of them has changed since, or if ' +
-        'the batch has events. While the program runs, it must have opened a control socket.',
+      'Restore the rows that a batch has changed, in a new batch. Without --merge, it is refused if one of them has ' +
+        'changed since. While the program runs, it must have opened a control socket.',
     )
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<offset>', 'the batch, as "memoir log" shows it', parseOffset)
+    .option('--merge', 'take back only the fields that the batch changed, and keep later work')
+    .option('--actor <name>', 'with --merge: undo all batches of this actor from <offset> on')
+    .option('--to <offset>', 'with --actor: the last batch (default: the newest)', parseOffset)
+    .addOption(
+      new Option(
+        '--resolve <side>',
+        'in conflicts, keep the present values (ours) or restore the old ones (theirs)',
+      ).choices(['ours', 'theirs']),
+    )
+    .option('--keep-events', 'undo batches with events too; the events stay in the log')
+    .option('--dry-run', 'show the changes and conflicts, and undo nothing')
     .option('--definitions <module>', "the program's definitions; not needed while it runs")
     .addOption(controlOption())
     .addOption(jsonOption())
@@ -20,6 +31,7 @@ export function undoCommand(terminal: Terminal): Command {
       examples({
         'See what a batch has changed': 'memoir diff ./data 41 42',
         'Undo it': 'memoir undo ./data 42 --definitions ./dist/store.js',
+        'Preview the undo of what ada did': 'memoir undo ./data 42 --to 60 --actor ada --merge --dry-run',
       }),
     )
     .action(lazyAction(terminal, async () => (await import('../actions/undo.js')).runUndo));

@@ -1,31 +1,25 @@
 import { findIdentity } from '../../codecs/schema-history/schema-history.js';
-import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { BatchToUndo } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
 import { handOutBatch } from '../../log/hand-out.js';
-import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
-import { checkOptions, MemoirError, releaseTooOld, show } from '../../platform/errors.js';
+import { compactedError, inFutureError } from '../../log/position.js';
+import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
 import { SYNC } from '../../platform/pacer.js';
 import { runStepsNow } from '../../platform/steps.js';
 import { SESSION_TABLES } from '../../protocol/session-table-names.js';
-import { lastErasure } from '../../txn/metadata/erases.js';
+import { invertChange } from '../../projections/tables/diff.js';
 import type { EventParts } from '../events/events-feature.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
 import { changesOfBody } from '../merge/expired-changes.js';
 import { relatedTables } from '../merge/expired-rows.js';
 import { truncatedStream } from '../events/stream-state/stream-writes.js';
-import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
-import { PublicTransaction } from '../../txn/transaction.js';
-import { revertRows } from './revert-rows.js';
+import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
+import { mergeChanges } from '../merge/merge-changes.js';
+import { refuseChangedRows } from './changed-rows.js';
 import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
 import { isFiring } from '../timers/fire-timer.js';
-
-/** Options of `undo`, unchecked. */
-export interface AnyUndoOptions extends Omit<AnyTransactOptions, 'evenEmpty'> {
-  readonly compensate?: unknown;
-}
 
 export type UndoParts = EventParts & ReferenceParts & ExpiryParts;
 
@@ -35,64 +29,29 @@ export class ChosenBatch {
   constructor(readonly choose: () => number) {}
 }
 
-export interface UndoTransaction {
-  readonly body: AnyBody;
-  readonly options: AnyTransactOptions;
-}
-
-/** A batch that was read before the transaction. */
-export interface ReadBatch extends BatchToUndo {
-  /** The head when the reading began. */
-  readonly readAt: number;
-}
-
-type Compensate = (tx: PublicTransaction, batch: AnyBatch) => unknown;
-
-/**
- * The transaction that undoes a batch. Its `meta` names that batch as `undoes`.
- *
- * @param read the batch, if it cannot be read synchronously
- * @throws `OptionInvalid`, `OffsetInvalid`, `LineageChanged`
- */
-export function undoTransaction(
-  parts: UndoParts,
-  point: number | Position | ChosenBatch,
-  given: AnyUndoOptions,
-  read?: ReadBatch,
-): UndoTransaction {
-  checkOptions('undo', given, ['meta', 'id', 'expect', 'compensate']);
-  const { compensate, meta = {}, ...options } = given;
-  if (compensate !== undefined && typeof compensate !== 'function')
-    throw new MemoirError(
-      'OptionInvalid',
-      `compensate must be a function of tx and the batch, got ${show(compensate)}`,
-    );
-  let undoes = point instanceof ChosenBatch ? 0 : offsetOf(parts.retained, point);
-  return {
-    body: (tx) => {
-      if (read !== undefined && lastErasure({ metadata: parts.pending }) > read.readAt) throw erasedError(undoes);
-      return revertBatch(parts, tx, read ?? readBatch(parts, undoes), compensate as Compensate | undefined);
-    },
-    options: {
-      ...options,
-      evenEmpty: true,
-      // Each run reads it before the body.
-      get meta(): unknown {
-        if (point instanceof ChosenBatch) undoes = point.choose();
-        // `transact` refuses metadata of other types.
-        return isPlainObject(meta) ? { ...meta, undoes } : meta;
-      },
-    },
-  };
-}
+export type Compensate = (tx: PublicTransaction, batch: AnyBatch) => unknown;
 
 /** Gives the rows of a batch their old values, and then calls `compensate`. Returns its result. */
 export function revertBatch(
   parts: UndoParts,
   tx: PublicTransaction,
-  { batch: stored, isPartial }: BatchToUndo,
+  stored: BatchToUndo,
   compensate: Compensate | undefined,
 ): unknown {
+  const open = PublicTransaction.openOf(tx);
+  const { batch, changes } = undoableBatch(parts, open, stored, compensate);
+  refuseChangedRows(parts, open, changes, batch.offset);
+  mergeChanges(parts, open, changes.map(invertChange).reverse());
+  return compensate?.(tx, handOutBatch(batch, open.development));
+}
+
+/** Throws if a batch cannot be undone. Returns it without erased values, and the changes to take back. */
+export function undoableBatch(
+  parts: UndoParts,
+  tx: OpenTransaction,
+  { batch: stored, isPartial }: BatchToUndo,
+  compensate: Compensate | undefined,
+): { readonly batch: AnyBatch; readonly changes: AnyBatch['changes'] } {
   refuseUnknownEvents(parts, stored);
   const batch = parts.erasures.scrubbed(stored);
   const { offset } = batch;
@@ -101,12 +60,9 @@ export function revertBatch(
   if (truncated !== undefined) throw truncationError(offset, truncated);
   if (isPartial) throw partialError(offset);
   const { expirer } = parts;
-  const open = PublicTransaction.openOf(tx);
   // After a jump of the clock, rows have not expired by the time of their batch.
-  const expiredBy = expirer.isActive ? Math.min(batch.at, expirer.timeFor(open.at)) : batch.at;
-  const changes = changesToRevert(parts, batch, expiredBy);
-  revertRows(parts, open, changes, offset);
-  return compensate?.(tx, handOutBatch(batch, open.development));
+  const expiredBy = expirer.isActive ? Math.min(batch.at, expirer.timeFor(tx.at)) : batch.at;
+  return { batch, changes: changesToRevert(parts, batch, expiredBy) };
 }
 
 /** The changes of a batch that an undo takes back. @param expiredBy rows that had expired by this time stay deleted */
@@ -139,11 +95,6 @@ function refuseUnknownEvents({ settings }: UndoParts, { offset, events }: AnyBat
     const message = `${reason}: undo it with a release that does, or name the type in \`drop\``;
     throw releaseTooOld(message, reason, { offset, event });
   }
-}
-
-function erasedError(offset: number): MemoirError {
-  const message = `values were erased from the log while batch ${offset} was read: undo it again`;
-  return new MemoirError('Conflict', message, { offset });
 }
 
 function partialError(offset: number): MemoirError {

@@ -4,6 +4,16 @@ import type { Batch } from '../../log/batch.js';
 import type { Position } from '../../log/position.js';
 import type { Outcome } from '../../store/store-types.js';
 import type { Appended, Repeated, TransactOptions, Transaction } from '../../txn/transaction-types.js';
+import type { MergePreview, ResolveConflict } from '../merge/merge-types.js';
+
+/** The batches of one user that `undo` takes back together. Both ends are included. */
+export interface UndoRange {
+  readonly from: number | Position;
+  /** Default: the newest batch. */
+  readonly to?: number | Position | undefined;
+  /** The `meta.actor` of the batches. */
+  readonly actor: string;
+}
 
 /** Options of `undo`. */
 export interface UndoOptions<S extends Tables, E extends Events = NoEvents, A = undefined> extends Pick<
@@ -15,6 +25,10 @@ export interface UndoOptions<S extends Tables, E extends Events = NoEvents, A = 
    * Required if the batch has events, because events cannot be undone.
    */
   readonly compensate?: (tx: Transaction<S, E>, batch: Batch<S, E>) => A extends PromiseLike<unknown> ? never : A;
+  /** Takes back only the fields that the batch changed, and keeps later changes of other fields. Default: false. */
+  readonly merge?: boolean;
+  /** With `merge`, decides conflicts: `ours` is the present row, and `theirs` is the row before the batch. */
+  readonly resolve?: ResolveConflict<S, E>;
 }
 
 /**
@@ -24,6 +38,22 @@ export interface UndoOptions<S extends Tables, E extends Events = NoEvents, A = 
 export type Undone<S extends Tables, E extends Events = NoEvents, A = undefined> = Appended<S, A, E> | Repeated<S, E>;
 
 export interface UndoMethod<S extends Tables, E extends Events, IsAsync extends boolean> {
+  /** Shows what an undo would do, and commits nothing. */
+  undo<A = undefined>(
+    target: number | Position | UndoRange,
+    options: UndoOptions<S, E, A> & { readonly dryRun: true },
+  ): Outcome<IsAsync, MergePreview<S, E>>;
+  /**
+   * Undoes the batches of one user in one new batch, and keeps what others have written between and after them.
+   * `compensate` is called for each batch, the newest first.
+   *
+   * @returns the new batch, whose `meta.undoesRange` has `from` and `to`
+   * @throws `Conflict` with the open `conflicts`; `OptionInvalid` if the user has no batch in the range
+   */
+  undo<A = undefined>(
+    range: UndoRange,
+    options: UndoOptions<S, E, A> & { readonly merge: true },
+  ): Outcome<IsAsync, Undone<S, E, A>>;
   /**
    * Undoes a batch by committing a new batch that restores the previous values of its rows. To redo, undo the new
    * batch. Projections are updated by their folds, as in any transaction. Sequences are not rolled back, and the

@@ -1,33 +1,134 @@
-import { offsetOf, type Position } from '../../log/position.js';
-import type { StoreParts } from '../../store/store-parts.js';
+import { isPlainObject } from '../../codecs/values/plain-data.js';
+import type { BatchToUndo } from '../../log/archive.js';
+import type { AnyBatch, Meta } from '../../log/batch.js';
+import { handOutBatch } from '../../log/hand-out.js';
+import { lineageChangedError, offsetOf, type Position } from '../../log/position.js';
+import { checkOptions, MemoirError } from '../../platform/errors.js';
+import { SYNC, type Pacer } from '../../platform/pacer.js';
+import { runStepsNow, type Steps } from '../../platform/steps.js';
+import { invertChange } from '../../projections/tables/diff.js';
 import type { StoreWriter } from '../../store/store-writer.js';
+import { lastErasure } from '../../txn/metadata/erases.js';
+import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { AnyResolve } from '../merge/conflicts.js';
+import { checkTypes, commitMerge, previewMerge, type Merge } from '../merge/run-merge.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
-import {
-  ChosenBatch,
-  undoTransaction,
-  type AnyUndoOptions,
-  type ReadBatch,
-  type UndoParts,
-} from './undo-transaction.js';
+import { joinChanges } from './join-changes.js';
+import { refuseChangedRows } from './changed-rows.js';
+import { checkRange, isRange, readRange } from './undo-range.js';
+import { ChosenBatch, readBatch, undoableBatch, type Compensate, type UndoParts } from './undo-transaction.js';
+import type { UndoRange } from './undo-types.js';
+
+interface AnyUndoOptions extends Pick<AnyTransactOptions, 'meta' | 'id' | 'expect'> {
+  readonly compensate?: Compensate;
+  readonly merge?: boolean;
+  readonly resolve?: AnyResolve;
+  readonly dryRun?: boolean;
+}
+
+/** What is undone. Each run of the transaction calls both functions, in this order. */
+interface Target {
+  /** What the new batch says of it. */
+  readonly meta: () => Meta;
+  /** Newest first. */
+  readonly batches: () => readonly BatchToUndo[];
+}
 
 /** Implements `undo`. */
 export function undo(
-  parts: StoreParts & UndoParts,
+  parts: UndoParts,
   writer: StoreWriter,
-  point: number | Position | ChosenBatch,
-  options: AnyUndoOptions,
+  point: number | Position | UndoRange | ChosenBatch,
+  given: object,
 ): unknown {
-  const run = (read?: ReadBatch): unknown => {
-    const made = undoTransaction(parts, point, options, read);
-    return writer.transact(made.body, made.options);
+  const options = checkUndoOptions(given, isRange(point));
+  const run = (target: Target): unknown => {
+    const merge = undoAsMerge(parts, target, options);
+    return options.dryRun === true ? previewMerge(parts, merge) : commitMerge(parts, writer, merge);
   };
+  const target = isRange(point) ? rangeTarget(parts, point, writer.isAsync === true) : batchTarget(parts, point);
+  return target instanceof Promise ? target.then(run) : run(target);
+}
+
+function checkUndoOptions(options: AnyUndoOptions, hasRange: boolean): AnyUndoOptions {
+  checkOptions('undo', options, ['meta', 'id', 'expect', 'compensate', 'merge', 'resolve', 'dryRun']);
+  const { compensate, resolve, merge, dryRun } = options;
+  checkTypes('function', { compensate, resolve });
+  checkTypes('boolean', { merge, dryRun });
+  if (merge === true || (!hasRange && resolve === undefined)) return options;
+  throw new MemoirError('OptionInvalid', `undo with ${hasRange ? 'a range' : '`resolve`'} needs \`merge: true\``);
+}
+
+function batchTarget(parts: UndoParts, point: number | Position | ChosenBatch): Target | Promise<Target> {
   const { retained } = parts;
-  // The stacks choose among the batches that can be read synchronously.
-  const offset = point instanceof ChosenBatch ? Infinity : offsetOf(retained, point);
-  if (offset >= retained.floor || offset < retained.retainedFrom) return run();
+  if (point instanceof ChosenBatch) {
+    // The stacks choose among the batches that can be read synchronously.
+    let chosen = 0;
+    return { meta: () => ({ undoes: (chosen = point.choose()) }), batches: () => [readBatch(parts, chosen)] };
+  }
+  const undoes = offsetOf(retained, point);
+  if (undoes >= retained.floor || undoes < retained.retainedFrom)
+    return { meta: () => ({ undoes }), batches: () => [readBatch(parts, undoes)] };
   // Only logs that processes share cannot be read synchronously, and their transactions return promises anyway.
-  const readAt = retained.head;
-  return new SlicedRead(parts, undefined)
-    .run((pacer) => retained.archive!.batchToUndo(offset, pacer))
-    .then((read) => run({ ...read, readAt }));
+  return readAhead(parts, { undoes }, function* (pacer) {
+    return [yield* retained.archive!.batchToUndo(undoes, pacer)];
+  });
+}
+
+function rangeTarget(parts: UndoParts, given: UndoRange, isAsync: boolean): Target | Promise<Target> {
+  const range = checkRange(parts, given);
+  const meta = { undoesRange: { from: range.from, to: range.to } };
+  if (isAsync) return readAhead(parts, meta, (pacer) => readRange(parts, range, pacer));
+  return { meta: () => meta, batches: () => runStepsNow(readRange(parts, range, SYNC)) };
+}
+
+/** Reads the batches before the transaction, which then refuses them if they are outdated. */
+async function readAhead(
+  parts: UndoParts,
+  meta: Meta,
+  read: (pacer: Pacer) => Steps<readonly BatchToUndo[]>,
+): Promise<Target> {
+  const { retained } = parts;
+  const { head, lineage, discontinuities } = retained;
+  const found = await new SlicedRead(parts, undefined).run(read);
+  const batches = (): readonly BatchToUndo[] => {
+    if (retained.discontinuities !== discontinuities) throw lineageChangedError(retained, lineage);
+    if (lastErasure({ metadata: parts.pending }) > head) throw erasedError(found[0]!.batch.offset);
+    return found;
+  };
+  return { meta: () => meta, batches };
+}
+
+/** An undo merges the inverted changes. Without `merge`, it first makes sure that their rows are unchanged. */
+function undoAsMerge(parts: UndoParts, target: Target, options: AnyUndoOptions): Merge {
+  const { compensate, merge, resolve, meta = {}, id, expect } = options;
+  let batches: readonly AnyBatch[] = [];
+  return {
+    refusal: 'the undo is refused',
+    resolve,
+    changes(tx) {
+      const undone = target.batches().map((stored) => undoableBatch(parts, tx, stored, compensate));
+      batches = undone.map(({ batch }) => batch);
+      if (merge !== true) for (const { batch, changes } of undone) refuseChangedRows(parts, tx, changes, batch.offset);
+      const inverted = undone.flatMap(({ changes }) => changes.map(invertChange).reverse());
+      return undone.length === 1 ? inverted : joinChanges(inverted);
+    },
+    finish: (tx) => batches.map((batch) => compensate?.(tx, handOutBatch(batch, parts.settings.development))).at(-1),
+    options: {
+      id,
+      expect,
+      evenEmpty: true,
+      // Each run reads it before the body.
+      get meta(): unknown {
+        const own = target.meta();
+        // `transact` refuses metadata of other types.
+        return isPlainObject(meta) ? { ...meta, ...own } : meta;
+      },
+    },
+  };
+}
+
+function erasedError(offset: number): MemoirError {
+  const message = `values were erased from the log while batch ${offset} was read: undo it again`;
+  return new MemoirError('Conflict', message, { offset });
 }

@@ -38,12 +38,16 @@ export class EntryDecoders {
     this.decode = entryDecoder({ ...settings, today: this.today, scheduler: platform });
   }
 
-  decodeToUndo(entry: LogEntry): BatchToUndo {
+  undoDecoder(): (entry: LogEntry) => BatchToUndo {
     let isPartial = false;
     const unknown = { changeUnknown: () => void (isPartial = true) };
     const today = { ...this.today, unknownFields: this.#settings.unknownFields };
-    const batch = entryDecoder({ ...this.#settings, today, scheduler: platform, unknown })(entry);
-    return { batch, isPartial };
+    const decode = entryDecoder({ ...this.#settings, today, scheduler: platform, unknown });
+    return (entry) => {
+      isPartial = false;
+      const batch = decode(entry);
+      return { batch, isPartial };
+    };
   }
 
   /** An entry as it was written, whatever the definitions are now. @throws `FormatUnknown`, `Damaged` */

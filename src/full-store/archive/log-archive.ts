@@ -196,8 +196,15 @@ export class LogArchive implements Archive, StoredBatches {
   }
 
   *batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo> {
-    const entry = yield* new EntryCursor(this, pacer).at(offset);
-    return this.decoders.decodeToUndo(entry);
+    return yield* this.undoReader(pacer)(offset);
+  }
+
+  undoReader(pacer: Pacer): (offset: number) => Steps<BatchToUndo> {
+    const cursor = new EntryCursor(this, pacer);
+    const decode = this.decoders.undoDecoder();
+    return function* (offset) {
+      return decode(yield* cursor.at(offset));
+    };
   }
 
   batchesOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined> {

@@ -188,6 +188,18 @@ it('writes beside many writers, but only with the definitions of their release',
   expect(errors).toEqual([]);
 });
 
+it('undoes the batches of an actor beside many writers', async () => {
+  const { store, put } = await start({ name: 'range', writers: 'many' });
+  const [row] = store.now().stock.scan();
+  await store.transact((tx) => tx.stock.put({ ...row!, count: 70 }), { meta: { actor: 'eve' } });
+  await put(3);
+  await store.saveSnapshot();
+  const undo = (...args: string[]) => on('range', 'undo', '1', '--merge', '--actor', 'eve', ...args, ...MAILING);
+  expect((await undo('--dry-run')).out).toContain('1 in conflict');
+  expect((await undo('--resolve', 'theirs')).err).toBe('');
+  expect(valuesIn(await on('range', 'rows', 'stock', '--json'))).toEqual([row]);
+});
+
 it('delivers no effects', async () => {
   const log = postgresLog({ connectionString: server.url, name: 'due', writers: 'many' });
   const idle = { ...log, runsEffects: false };

@@ -2,40 +2,21 @@ import { cloneData } from '../../codecs/values/plain-data.js';
 import { equalRows } from '../../codecs/values/unknown-fields.js';
 import type { AnyChange } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
+import { invertChange } from '../../projections/tables/diff.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { MergeParts } from '../merge/expired-rows.js';
-import { versionsOf, type TheirChange } from '../merge/merge-changes.js';
+import { versionsOf } from '../merge/merge-changes.js';
 import type { Versions } from '../merge/row-merger.js';
-import { normalForm, writeRows } from '../merge/write-rows.js';
 
-/**
- * Gives the rows of a batch the values that they had before it.
- *
- * @param changes those of the batch, in its order
- * @param offset the batch, for errors
- * @throws `Conflict` with the rows that have changed since, `UniqueViolation`, `RowInvalid`, `BatchTooLarge`
- */
-export function revertRows(
+/** @throws `Conflict` unless the rows are as these changes of the batch at `offset` have left them */
+export function refuseChangedRows(
   parts: MergeParts,
   tx: OpenTransaction,
   changes: readonly AnyChange[],
   offset: number,
 ): void {
-  const rows = versionsOf(parts, tx, changes.map(inverse));
-  const changed = rows.filter(({ base, ours }) => !equalRows(base, ours));
+  const changed = versionsOf(parts, tx, changes.map(invertChange)).filter(({ base, ours }) => !equalRows(base, ours));
   if (changed.length > 0) throw changedSinceError(offset, changed);
-  const writes = rows.toReversed().map(({ table, key, theirs, hasExpiredWithOthers }) => ({
-    table,
-    key,
-    row: theirs && normalForm(tx, table, theirs),
-    hasExpiredWithOthers,
-  }));
-  writeRows(parts, tx, writes);
-}
-
-/** The change that takes another back. */
-export function inverse({ table, key, before, after }: AnyChange): TheirChange {
-  return { table, key, before: after, after: before };
 }
 
 function changedSinceError(offset: number, changed: readonly Versions[]): MemoirError {
@@ -45,7 +26,7 @@ function changedSinceError(offset: number, changed: readonly Versions[]): Memoir
   return new MemoirError(
     'Conflict',
     `batch ${offset} cannot be undone, because rows have changed since: ${table} ${key.map(show).join(', ')}` +
-      `${others}. Undo the later batches first, or correct the rows in a transaction`,
+      `${others}. Undo the later batches first, or keep their changes with \`merge: true\``,
     { reason: 'RowsChanged', offset, table, key, row, rows },
   );
 }

@@ -1,0 +1,64 @@
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import type { StoreWriter } from '../../store/store-writer.js';
+import { dryRun } from '../../store/writes.js';
+import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { DryRun } from '../../txn/transaction-types.js';
+import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
+import { conflictError, type AnyResolve, type FoundConflicts } from './conflicts.js';
+import type { MergeParts } from './expired-rows.js';
+import { planMerge, type TheirChange } from './merge-changes.js';
+import { writeRows } from './write-rows.js';
+
+/** A merge as a transaction. On a log that processes share, its functions may run again after other batches. */
+export interface Merge {
+  /** How the message about open conflicts begins. */
+  readonly refusal: string;
+  readonly changes: (tx: OpenTransaction) => readonly TheirChange[];
+  readonly resolve: AnyResolve | undefined;
+  /** Runs when the rows are written. Returns the result of the transaction. */
+  readonly finish: AnyBody;
+  readonly options: AnyTransactOptions;
+}
+
+export function commitMerge(parts: MergeParts, writer: StoreWriter, merge: Merge): unknown {
+  return writer.transact((facade) => {
+    const tx = PublicTransaction.openOf(facade);
+    const { writes, conflicts } = planMerge(parts, tx, merge.changes(tx), merge.resolve);
+    if (conflicts.length > 0) throw conflictError(merge.refusal, conflicts);
+    writeRows(parts, tx, writes);
+    return merge.finish(facade);
+  }, merge.options);
+}
+
+/** Returns the `MergePreview`. */
+export function previewMerge(parts: MergeParts, merge: Merge): unknown {
+  let found: FoundConflicts = { conflicts: [], resolved: [] };
+  const body: AnyBody = (facade) => {
+    const tx = PublicTransaction.openOf(facade);
+    const changes = merge.changes(tx);
+    const { savepoint } = tx.engine;
+    try {
+      const { writes, conflicts, resolved } = planMerge(parts, tx, changes, merge.resolve);
+      found = { conflicts, resolved };
+      writeRows(parts, tx, writes);
+    } catch (error) {
+      // Like a refused statement, which a dry run reports.
+      tx.engine.rollback(savepoint);
+      if (error instanceof MemoirError && error.code !== 'OptionInvalid') tx.violations.push(error);
+      throw error;
+    }
+    return merge.finish(facade);
+  };
+  const { id, meta } = merge.options;
+  const { changes, events, violations } = dryRun(parts, body, { id, meta }) as DryRun<Tables, unknown>;
+  return { changes, events, ...found, violations };
+}
+
+/** Checks those of the options that are given. @throws `OptionInvalid` */
+export function checkTypes(type: 'boolean' | 'function', options: Readonly<Record<string, unknown>>): void {
+  for (const [path, value] of Object.entries(options)) {
+    if (value !== undefined && typeof value !== type)
+      throw new MemoirError('OptionInvalid', `${path} must be a ${type}, got ${show(value)}`, { path });
+  }
+}

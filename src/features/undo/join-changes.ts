@@ -1,0 +1,28 @@
+import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { equalRows } from '../../codecs/values/unknown-fields.js';
+import { tupleOf } from '../../log/batch.js';
+import { rowId } from '../../log/streams/net-changes.js';
+import { getOrInsert } from '../../platform/maps.js';
+import type { TheirChange } from '../merge/merge-changes.js';
+import { mergeFields } from '../merge/merge-fields.js';
+
+/**
+ * Joins the changes of each row into one, so that it has at most one conflict. Two stay apart if somebody else has
+ * changed the same fields between them: a net change would take that work back unnoticed.
+ */
+export function joinChanges(changes: readonly TheirChange[]): readonly TheirChange[] {
+  const byRow = new Map<string, TheirChange[]>();
+  for (const change of changes) {
+    const ofRow = getOrInsert(byRow, rowId(change.table, tupleOf(change.key)), () => []);
+    const last = ofRow.pop();
+    ofRow.push(...(last === undefined ? [change] : join(last, change)));
+  }
+  return [...byRow.values()].flat();
+}
+
+function join(first: TheirChange, next: TheirChange): readonly TheirChange[] {
+  if (equalRows(first.after, next.before)) return [{ ...first, after: next.after }];
+  if (first.table === TIMERS_TABLE || !first.after || !next.before || !next.after) return [first, next];
+  const { merged, fields } = mergeFields(next.before, first.after, next.after);
+  return fields.length === 0 ? [{ ...first, after: merged }] : [first, next];
+}

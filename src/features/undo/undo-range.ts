@@ -1,0 +1,56 @@
+import type { BatchToUndo } from '../../log/archive.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { erasesOf } from '../../log/erasure-batch.js';
+import { offsetOf } from '../../log/position.js';
+import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import type { Pacer } from '../../platform/pacer.js';
+import type { Steps } from '../../platform/steps.js';
+import { isFiring } from '../timers/fire-timer.js';
+import { readBatch, type UndoParts } from './undo-transaction.js';
+import type { UndoRange } from './undo-types.js';
+
+export interface CheckedRange {
+  readonly from: number;
+  readonly to: number;
+  readonly actor: string;
+}
+
+export function isRange(target: unknown): target is UndoRange {
+  return typeof target === 'object' && target !== null && ('from' in target || 'actor' in target);
+}
+
+/** @throws `OptionInvalid`, `OffsetInvalid`, `LineageChanged` */
+export function checkRange({ retained }: UndoParts, range: UndoRange): CheckedRange {
+  checkOptions('the range of undo', range, ['from', 'to', 'actor']);
+  const { from, to = retained.head, actor } = range;
+  if (typeof actor !== 'string')
+    throw new MemoirError('OptionInvalid', `the range of undo needs an actor, as in \`meta\`, got ${show(actor)}`);
+  return { from: Math.max(1, offsetOf(retained, from)), to: offsetOf(retained, to), actor };
+}
+
+/** The batches of the actor, newest first. @throws `OffsetCompacted`, `OffsetInFuture`; `OptionInvalid` for none */
+export function* readRange(
+  parts: UndoParts,
+  { from, to, actor }: CheckedRange,
+  pacer: Pacer,
+): Steps<readonly BatchToUndo[]> {
+  const { retained } = parts;
+  retained.checkState(to, pacer);
+  const reader = retained.reader(pacer);
+  const { archive } = retained;
+  const readOlder = archive?.undoReader?.(pacer) ?? ((offset: number) => archive!.batchToUndo(offset, pacer));
+  const batches: BatchToUndo[] = [];
+  for (let offset = from; offset <= to; offset++) {
+    if (!isDoneBy(yield* reader.at(offset), actor)) continue;
+    const isInMemory = offset >= retained.memory.floor;
+    batches.push(isInMemory ? readBatch(parts, offset) : yield* readOlder(offset));
+  }
+  if (batches.length > 0) return batches.reverse();
+  throw new MemoirError('OptionInvalid', `no batch from ${from} to ${to} has the actor ${show(actor)}`);
+}
+
+/** No user has fired a timer, whatever its `meta` says, and an erasure is final. */
+function isDoneBy(batch: AnyBatch, actor: string): boolean {
+  if (batch.meta.actor !== actor || erasesOf(batch) !== undefined) return false;
+  return !batch.changes.some((change) => isFiring(batch, change));
+}
