@@ -1,45 +1,90 @@
-import { fileLog, type LogReport } from 'memoir/log/file';
+import { fileLog, type RestoredLog } from 'memoir/log/file';
 
+import { Folder, isBeingReplaced } from '../data/folder.js';
 import { folderAt, locate, type DataOptions } from '../data/locate.js';
+import { parseTime } from '../data/source.js';
 import type { Contents, StoredLog } from '../data/stored-log.js';
 import { EXIT, Failure, isMemoirError } from '../failure.js';
 import { formatBytes, sizeOf } from '../output/byte-size.js';
 import { rangeText } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
-import type { Terminal } from '../output/terminal.js';
+import { printable, type Terminal } from '../output/terminal.js';
 import { isPostgresUrl } from '../postgres/connection-url.js';
 import { needsAvro, PostgresLog } from '../postgres/postgres-log.js';
+import { runUpdate, type UpdateOptions } from './update-backup.js';
 
 interface Options extends DataOptions {
   readonly json?: boolean;
+  readonly at?: string;
 }
 
-/** Both `backup` and `restore`: each copies its first argument to its second. */
-export async function runCopy(terminal: Terminal, from: string, to: string, options: Options): Promise<void> {
+type OnRead = (bytes: number) => void;
+
+export function runBackup(terminal: Terminal, from: string, to: string, options: UpdateOptions): Promise<void> {
+  if (options.update === true || options.every !== undefined) return runUpdate(terminal, from, to, options);
   if (isPostgresUrl(to)) return copyToPostgres(terminal, from, to, options);
+  return copyToFolder(terminal, from, to, options, (onRead) => fileLog({ dir: from, onRead }).backup(to));
+}
+
+export async function runRestore(terminal: Terminal, from: string, to: string, options: Options): Promise<void> {
+  if (isPostgresUrl(to)) return copyToPostgres(terminal, from, to, options);
+  const at = momentOf(options);
+  if (at !== undefined && isPostgresUrl(from))
+    throw new Failure(EXIT.usage, '--at needs a folder: back the log up to one, and restore it from there');
+  return copyToFolder(terminal, from, to, options, (onRead) => fileLog({ dir: to, onRead }).restore(from, { at }));
+}
+
+function momentOf({ at }: Options): number | Date | undefined {
+  if (at === undefined) return undefined;
+  return /^\d+$/.test(at) ? Number(at) : new Date(parseTime(at));
+}
+
+async function copyToFolder(
+  terminal: Terminal,
+  from: string,
+  to: string,
+  options: Options,
+  copyFolder: (onRead: OnRead) => Promise<RestoredLog>,
+): Promise<void> {
   const target = folderAt(to);
   const source = await locate(from, options);
-  const report: LogReport = await copy(terminal, source, target, (onRead) =>
-    source instanceof PostgresLog ? source.existing.backup(to, onRead) : fileLog({ dir: from, onRead }).backup(to),
+  const report = await copy<RestoredLog>(terminal, source, target, (onRead) =>
+    source instanceof PostgresLog ? source.existing.backup(to, onRead) : copyFolder(onRead),
   );
   await terminal.write(
     `${options.json === true ? JSON.stringify(report) : copyText(target, report, sizeOf(report))}\n`,
   );
+  warnOfStale(terminal, report.staleProjections ?? []);
 }
 
 async function copyToPostgres(terminal: Terminal, from: string, url: string, options: Options): Promise<void> {
+  const at = momentOf(options);
   if (isPostgresUrl(from))
     throw new Failure(EXIT.usage, 'one side must be a folder: back the log up to a folder, and restore it from there');
   const source = folderAt(from);
   const target = await PostgresLog.find(url, options);
-  await copy(terminal, source, target, (onRead) => target.restore(from, onRead));
+  const staleProjections = await copy(terminal, source, target, (onRead) => target.restore(from, onRead, at));
   const summary = await target.inspect();
   const { lineage, floor, head, snapshots } = summary;
   const bytes = await target.existing.size();
-  const report = { ...target.place, lineage, floor, head, snapshots, bytes };
+  const report = {
+    ...target.place,
+    lineage,
+    floor,
+    head,
+    snapshots,
+    bytes,
+    ...(at !== undefined && { staleProjections }),
+  };
   await terminal.write(`${options.json === true ? JSON.stringify(report) : copyText(target, report, bytes)}\n`);
+  warnOfStale(terminal, staleProjections);
   if (needsAvro(summary))
     terminal.warn('memoir: its rows are in Avro: pass `codec: avro` from memoir/avro to postgresLog');
+}
+
+function warnOfStale(terminal: Terminal, projections: readonly string[]): void {
+  for (const name of projections)
+    terminal.warn(printable(`memoir: a later erasure has removed rows of the projection ${name}: call store.rebuild`));
 }
 
 /** Runs a copy, which leaves nothing if it is interrupted. */
@@ -47,9 +92,11 @@ async function copy<A>(
   terminal: Terminal,
   from: StoredLog,
   to: StoredLog,
-  run: (onRead: (bytes: number) => void) => Promise<A>,
+  run: (onRead: OnRead) => Promise<A>,
 ): Promise<A> {
-  const { bytes } = new ReadProgress(terminal, `copying ${from.label}`, (await from.inspect()).bytes);
+  const isReplaced = from instanceof Folder && (await isBeingReplaced(from.dir));
+  const total = isReplaced ? undefined : (await from.inspect()).bytes;
+  const { bytes } = new ReadProgress(terminal, `copying ${from.label}`, total);
   const { signal } = terminal;
   try {
     return await run((count) => {

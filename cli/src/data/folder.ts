@@ -58,6 +58,11 @@ export async function inspectFolder(dir: string): Promise<LogSummary> {
   if (found === undefined) throw new Failure(EXIT.unreadable, `${dir} does not exist`);
   if (!found.isDirectory())
     throw new Failure(EXIT.unreadable, `${dir} is a file: give the folder that holds the log-….avro files`);
+  if (await isBeingReplaced(dir))
+    throw new Failure(
+      EXIT.unreadable,
+      `an update is replacing the files of ${dir}, or was interrupted: update it again, or restore it as it is`,
+    );
   const summary = await fileLog({ dir }).inspect();
   if (summary.files.length === 0 && summary.lineage === '' && summary.writer === undefined)
     throw new Failure(EXIT.unreadable, `${dir} has no memoir data${await elsewhere(dir)}`);
@@ -69,6 +74,11 @@ export async function inspectFolder(dir: string): Promise<LogSummary> {
       `${join(dir, newer.file)} has format ${newer.format}, which a newer version of memoir wrote: update memoir`,
     );
   return summary;
+}
+
+/** True for a backup whose new files are not all in place: see "Backups" in docs/format.md. */
+export async function isBeingReplaced(dir: string): Promise<boolean> {
+  return (await stat(join(dir, 'backup-next')).catch(() => undefined)) !== undefined;
 }
 
 /** Names a folder within this one that has data, since people often give the one above. */

@@ -186,7 +186,7 @@ function derivedTables(summary: Contents, known: readonly TableSchema[]): readon
   return storedSchema(summary.schemas).tables.filter(({ name }) => !known.some((table) => table.name === name));
 }
 
-function parseTime(text: string): number {
+export function parseTime(text: string): number {
   const time = timeOf(text);
   if (!Number.isNaN(time)) return time;
   throw new Failure(EXIT.usage, `${text} is neither an offset nor a time: write 42, or 2026-03-01T10:30`);

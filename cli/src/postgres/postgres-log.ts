@@ -71,10 +71,11 @@ export class PostgresLog implements StoredLog {
     return Promise.resolve(!this.#exists);
   }
 
-  /** Creates the log from a folder. */
-  async restore(dir: string, onRead: (bytes: number) => void): Promise<void> {
-    await this.#maintenance.restore(dir, onRead);
+  /** Creates the log from a folder. Returns the projections that have to be rebuilt. */
+  async restore(dir: string, onRead: (bytes: number) => void, at?: number | Date): Promise<readonly string[]> {
+    const staleProjections = await this.#maintenance.restore(dir, onRead, at);
     this.#exists = true;
+    return staleProjections;
   }
 
   /** A store with the codec `avro` reads JSON, too. */

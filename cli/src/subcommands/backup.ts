@@ -1,25 +1,28 @@
-import { Command } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
 import { examples, jsonOption } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
+const SECONDS_MAX = 86_400;
+
 export function backupCommand(terminal: Terminal): Command {
   return new Command('backup')
-    .description(
-      'Copy a log with its history to a new folder, also while its program writes to it. The copy is verified.',
-    )
+    .description('Copy a log with its history to a folder, or update such a copy, also while its program writes.')
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
-    .argument('<to>', 'a folder that does not exist yet')
+    .argument('<to>', 'a folder that does not exist yet, or the backup to update')
+    .option('--update', 'copy only what is new, if the backup exists')
+    .option('--every <seconds>', 'update it again and again, with this pause, until interrupted', parseSeconds)
     .addOption(jsonOption())
     .addHelpText(
       'after',
       examples({
         'A backup of today': 'memoir backup ./data /backup/data-$(date +%F)',
+        'Keep a backup up to date': 'memoir backup ./data /backup/data --every 10',
         'From PostgreSQL': 'memoir backup postgres://app@localhost/shop ./backup --log orders',
       }),
     )
-    .action(lazyAction(terminal, async () => (await import('../actions/backup.js')).runCopy));
+    .action(lazyAction(terminal, async () => (await import('../actions/backup.js')).runBackup));
 }
 
 export function restoreCommand(terminal: Terminal): Command {
@@ -27,14 +30,22 @@ export function restoreCommand(terminal: Terminal): Command {
     .description('Copy a backup with its history to an empty folder, or to a new log in PostgreSQL.')
     .argument('<backup>', 'the folder that "memoir backup" made, or any data folder')
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
+    .option('--at <offset|time>', 'only the history up to this batch, or this time')
     .addOption(jsonOption())
     .addHelpText(
       'after',
       examples({
         'Go back to a backup, and keep the present data':
           'mv ./data ./data-old && memoir restore /backup/data-2026-03-01 ./data',
+        'Go back to a moment': 'memoir restore /backup/data ./data --at 2026-03-01T10:30',
         'Move a folder into PostgreSQL': 'memoir restore ./data postgres://app@localhost/shop --log orders',
       }),
     )
-    .action(lazyAction(terminal, async () => (await import('../actions/backup.js')).runCopy));
+    .action(lazyAction(terminal, async () => (await import('../actions/backup.js')).runRestore));
+}
+
+function parseSeconds(text: string): number {
+  const seconds = Number(text);
+  if (seconds > 0 && seconds <= SECONDS_MAX) return seconds;
+  throw new InvalidArgumentError(`It must be a number of seconds above 0, and at most ${SECONDS_MAX}.`);
 }

@@ -41,7 +41,7 @@ const UNKNOWN_CONTENTS = 'unknown';
 type Found = readonly (readonly [base: number, name: string])[];
 
 /** Opens a log for reading, without locking, repairing or changing it. @throws `Damaged`, `FormatUnknown` */
-export async function followFileLog(host: Host, dir: string): Promise<FollowedLog> {
+export async function followFileLog(host: Host, dir: string): Promise<FollowedLog & { readonly erasure: number }> {
   const path = (await host.disk.realPath?.(dir)) ?? dir;
   for (let contents: string | undefined = UNKNOWN_CONTENTS, left = REREADS; ; left--) {
     const log = new FileFollower(host, path);

@@ -16,6 +16,14 @@ import { summarizeLog, type LogSummary } from './log-summary.js';
 import { repairFileLog, type LogRepair, type RepairOptions } from './repair/repair.js';
 import { verifyFileLog, type LogReport } from './repair/verify.js';
 import { copyLog } from './backup/copy-log.js';
+import {
+  restoreFolder,
+  updateBackupOfFolder,
+  type RestoreBackupOptions,
+  type RestoredLog,
+  type UpdateBackupOptions,
+} from './backup/folder-backups.js';
+import type { BackupUpdate } from './backup/update-backup.js';
 
 /** Options of `fileLog`. */
 export interface FileLogOptions {
@@ -96,8 +104,18 @@ export interface FileLogPlan extends LogPlan {
    * and can be opened like any log; it has a lineage of its own. @throws `LogNotEmpty`, `Damaged`
    */
   backup(to: string): Promise<LogReport>;
-  /** Copies a backup to the folder of this log, which must be empty. @throws `LogNotEmpty`, `Damaged` */
-  restore(from: string): Promise<LogReport>;
+  /**
+   * Copies what is new to a backup of this log, or creates one. After an erasure, it replaces all files of the backup.
+   * If it fails or is interrupted, the backup stays usable.
+   * @throws `LineageChanged` or `OffsetCompacted` if this log does not continue the backup; `LogNotEmpty` if the folder
+   *   is not a backup; `LogLocked` during another update; `Damaged`, `LogRefused`
+   */
+  updateBackup(to: string, options?: UpdateBackupOptions): Promise<BackupUpdate>;
+  /**
+   * Copies a backup, or its history up to a moment, to the folder of this log, which must be empty.
+   * @throws `LogNotEmpty`, `Damaged`, `OffsetInvalid`, `OffsetCompacted`, `OffsetInFuture`
+   */
+  restore(from: string, options?: RestoreBackupOptions): Promise<RestoredLog>;
 }
 
 const OPTIONS = [
@@ -147,8 +165,9 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
       checkRepair(changes);
       return repairFileLog(settings.host, dir, codecs, changes);
     },
-    backup: (to) => copyLog(settings, dir, to),
-    restore: (from) => copyLog(settings, from, dir),
+    backup: (to) => copyLog(settings, dir, to, 'backup'),
+    updateBackup: (to, given = {}) => updateBackupOfFolder(settings, to, given),
+    restore: (from, given = {}) => restoreFolder(settings, from, given),
   };
 }
 

@@ -1,8 +1,8 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
-import { segmentsIn } from '../files/file-names.js';
+import { NEXT_BACKUP, segmentsIn } from '../files/file-names.js';
 import type { Disk } from '../host/disk.js';
 import { isReplacing } from '../recovery/replacement-files.js';
-import { readSegmentHeader } from '../segments/segment-header.js';
+import { readSegmentHeader, type SegmentHeader } from '../segments/segment-header.js';
 
 /**
  * Identifies what a log contains, apart from new entries: it changes when the log is restored, or values are erased.
@@ -10,16 +10,29 @@ import { readSegmentHeader } from '../segments/segment-header.js';
  */
 export async function contentsId(disk: Disk, dir: string): Promise<string | undefined> {
   const names = await disk.list(dir);
-  if (isReplacing(names)) return undefined;
+  if (isReplacing(names) || names.includes(NEXT_BACKUP)) return undefined;
+  const header = await newestHeader(disk, dir, names);
+  return header === undefined ? '' : `${header.lineage} ${header.erasure}`;
+}
+
+/** The folder to copy from: while the files of a backup are being replaced, that with the new ones. */
+export async function contentsFolder(disk: Disk, dir: string): Promise<string> {
+  return (await disk.list(dir)).includes(NEXT_BACKUP) ? `${dir}/${NEXT_BACKUP}` : dir;
+}
+
+export async function newestHeader(
+  disk: Disk,
+  dir: string,
+  names: readonly string[],
+): Promise<SegmentHeader | undefined> {
   const newest = segmentsIn(names).at(-1);
-  if (newest === undefined) return '';
+  if (newest === undefined) return undefined;
   const file = await disk.open(`${dir}/${newest[1]}`, 'read');
   try {
-    const { lineage, erasure } = await readSegmentHeader(file, await file.size());
-    return `${lineage} ${erasure}`;
+    return await readSegmentHeader(file, await file.size());
   } catch (error) {
     // A damaged header says nothing. `verify` reports it.
-    if (error instanceof ValueError) return '';
+    if (error instanceof ValueError) return undefined;
     throw error;
   } finally {
     await file.close();

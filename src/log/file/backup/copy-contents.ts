@@ -1,5 +1,6 @@
 import { avro } from '../../../codecs/avro/avro-codec.js';
 import { asChunks } from '../../../codecs/bytes/byte-arrays.js';
+import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { MemoirError } from '../../../platform/errors.js';
 import type { ByteLog, ConsumerPosition, LogEntry, ReadableLog, WrittenSchema } from '../../byte-log.js';
 import { batchFormat } from '../../format/batch-schema.js';
@@ -8,12 +9,25 @@ import { missingStateError, readIntactSnapshot, usableSnapshots } from './verify
 
 /** A log as it was at one moment, whatever its program appends, compacts or erases afterwards. */
 export interface FrozenLog {
-  readonly log: ReadableLog;
+  readonly log: ReadableLog & { readonly erasure: number };
   readonly positions: readonly ConsumerPosition[];
+  /** True if consumers continue from their positions in the copy. By default, they are told that the log has changed. */
+  readonly movesConsumers?: boolean;
+}
+
+/** The part of a log that a copy writes to. */
+export interface CopyTarget extends Pick<ByteLog, 'lineage' | 'append' | 'recordSchema' | 'shelf' | 'positions'> {
+  readonly caps: { readonly bodyBytesMax: number };
 }
 
 /** Called with the size of each piece that was read. It can throw to stop the work. */
 export type OnRead = (bytes: number) => void;
+
+export interface CopySettings {
+  /** The codecs that rows may be written with. */
+  readonly codecs: readonly ByteCodec[];
+  readonly onRead?: OnRead;
+}
 
 /** Entries are appended in groups of this size, in bytes. A read of one entry may load its whole group. */
 const GROUP_BYTES = 2 ** 15;
@@ -25,28 +39,48 @@ const GROUP_BYTES = 2 ** 15;
  * @param to an empty log whose next offset is the floor of the source
  * @throws (rejects) `Damaged`, `FormatUnknown`, `LogRefused`
  */
-export async function copyContents(source: FrozenLog, to: ByteLog, onRead: OnRead): Promise<void> {
+export async function copyContents(settings: CopySettings, source: FrozenLog, to: CopyTarget): Promise<void> {
   const from = source.log;
   const snapshots = await usableSnapshots(from);
   if (from.floor > 1 && snapshots.length === 0) throw missingStateError(from);
+  await copyEntries(settings, from, to, from.floor);
+  await copySnapshots(settings, from, to, snapshots);
+  const positions = source.movesConsumers === true ? positionsFor(to.lineage, source) : source.positions;
+  if (positions.length > 0) await to.positions!.save(positions);
+}
+
+/** Copies the entries from the offset `first` on, and the newest schema. */
+export async function copyEntries(
+  { codecs, onRead }: CopySettings,
+  from: ReadableLog,
+  to: CopyTarget,
+  first: number,
+): Promise<void> {
   const schemas = new Map<string, WrittenSchema>();
-  for await (const group of inGroups(from.read(from.floor))) {
+  for await (const group of inGroups(from.read(first))) {
     const { schema } = group[0]!;
-    if (!schemas.has(schema.fingerprint)) schemas.set(schema.fingerprint, withCurrentFrames(schema));
+    if (!schemas.has(schema.fingerprint)) schemas.set(schema.fingerprint, withCurrentFrames(schema, codecs));
     for (const entry of group) checkSize(entry, to);
     const bodies = group.map(({ body }) => body);
-    onRead(bodies.reduce((sum, { length }) => sum + length, 0));
+    onRead?.(bodies.reduce((sum, { length }) => sum + length, 0));
     await to.append(bodies, schemas.get(schema.fingerprint)!);
   }
   // A release can be recorded without an entry.
   const newest = await from.newestSchema?.();
-  if (newest !== undefined) await to.recordSchema?.(withCurrentFrames(newest));
+  if (newest !== undefined) await to.recordSchema?.(withCurrentFrames(newest, codecs));
+}
+
+export async function copySnapshots(
+  { onRead }: CopySettings,
+  from: ReadableLog,
+  to: CopyTarget,
+  snapshots: readonly number[],
+): Promise<void> {
   for (const offset of snapshots) {
     const bytes = await readIntactSnapshot(from, offset);
-    onRead(bytes.length);
+    onRead?.(bytes.length);
     await to.shelf.save(offset, asChunks(bytes));
   }
-  if (source.positions.length > 0) await to.positions!.save(positionsFor(to.lineage, source));
 }
 
 /** The positions of consumers for a copy with another lineage. Those that were invalid stay so. */
@@ -73,12 +107,13 @@ async function* inGroups(entries: AsyncIterable<LogEntry>): AsyncGenerator<reado
 }
 
 /** The Avro schema also describes the frame around a batch, which differs in format 1 and after an erasure. */
-function withCurrentFrames(schema: WrittenSchema): WrittenSchema {
+function withCurrentFrames(schema: WrittenSchema, codecs: readonly ByteCodec[]): WrittenSchema {
   const { notes } = schema;
-  return { ...schema, avro: batchFormat(codecOf(notes, avro), schemaInNotes(notes)).schema.avro };
+  const codec = codecs.find(({ name }) => name === notes['memoir.codec']) ?? codecOf(notes, avro);
+  return { ...schema, avro: batchFormat(codec, schemaInNotes(notes)).schema.avro };
 }
 
-function checkSize({ offset, body }: LogEntry, { caps }: ByteLog): void {
+function checkSize({ offset, body }: LogEntry, { caps }: CopyTarget): void {
   if (body.length <= caps.bodyBytesMax) return;
   const message =
     `batch ${offset} has ${body.length} bytes, and the new log takes at most ${caps.bodyBytesMax}: ` +

@@ -1,18 +1,21 @@
-import { isAbsolute, relative } from 'node:path';
+import { dirname } from 'node:path';
 
 import { MemoirError } from '../../../platform/errors.js';
-import { readRange, removeIfExists, temporaryName, writeAll } from '../files/atomic-write.js';
+import { readRange, writeAll } from '../files/atomic-write.js';
 import { toMemoirError } from '../files/file-errors.js';
-import { indexesIn, segmentsIn, snapshotName } from '../files/file-names.js';
+import { CONSUMERS, indexesIn, segmentsIn, snapshotName } from '../files/file-names.js';
 import type { FileLogSettings } from '../file-log-settings.js';
 import { removeFaultyIndexes } from '../segment-indexes/verify-indexes.js';
 import { openFileLog } from '../open-file-log.js';
-import { hasCode, listIfExists, type Disk } from '../host/disk.js';
+import { hasCode, type Disk } from '../host/disk.js';
 import { logFilesOf } from '../recovery/log-reset.js';
 import { isReplacing } from '../recovery/replacement-files.js';
 import { readShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import { verifyFileLog, type LogReport } from '../repair/verify.js';
-import { contentsId } from './contents-id.js';
+import { writeBackupRecord, type BackupRecord } from './backup-record.js';
+import { contentsFolder, contentsId, newestHeader } from './contents-id.js';
+import { checkEmpty, checkOutside, removeAll, removeCopy } from './folders.js';
+import { partialFolder, type CopyKind } from './write-folder.js';
 
 const CHUNK_BYTES = 2 ** 20;
 
@@ -27,25 +30,15 @@ const WAIT_MS = 50;
  * @throws `OptionInvalid` if the new folder is within that of the log; `LogNotEmpty` if it has files; `Damaged` if the
  *   log is
  */
-export async function copyLog(settings: FileLogSettings, from: string, to: string): Promise<LogReport> {
+export async function copyLog(settings: FileLogSettings, from: string, to: string, kind: CopyKind): Promise<LogReport> {
   const { host, codecs } = settings;
   const { disk } = host;
-  if (isWithin(to, from))
-    throw new MemoirError('OptionInvalid', `${to} is within ${from}: give a folder elsewhere`, { file: to });
-  const partial = temporaryName(to);
+  checkOutside(to, from);
+  const partial = partialFolder(to);
   try {
-    if ((await listIfExists(disk, to)).length > 0)
-      throw new MemoirError('LogNotEmpty', `${to} is not empty: give a folder that does not exist`, { file: to });
+    await checkEmpty(disk, to);
     await disk.makeDir(partial);
-    for (let left = ATTEMPTS; !(await copyFiles(disk, from, partial)); left--) {
-      if (left === 1) {
-        const isInterrupted = isReplacing(await disk.list(from));
-        const advice = 'an erasure or repair was interrupted: open the log for writing, which completes it';
-        throw new Error(isInterrupted ? advice : `the files of ${from} change too fast`);
-      }
-      await removeFiles(disk, partial);
-      await new Promise<void>((resolve) => host.after(WAIT_MS, resolve));
-    }
+    const source = await copyUntilConsistent(settings, from, partial);
     // Opening the copy drops a torn write at its end.
     const copy = await openFileLog({ ...settings, dir: partial, isCopy: true });
     await copy.close();
@@ -55,24 +48,44 @@ export async function copyLog(settings: FileLogSettings, from: string, to: strin
         'copy it then';
       throw new MemoirError('Damaged', message, { file: from, cause: copy.warning });
     }
+    if (copy.head < source.markedHead)
+      throw new MemoirError('Damaged', `${from} has lost the entries ${copy.head + 1} to ${source.markedHead}`, {
+        file: from,
+      });
     await removeFaultyIndexes(disk, partial);
     const report = await verifyFileLog(host, partial, codecs);
     const fault = report.files.find((file) => file.fault !== undefined);
     if (!report.isWhole) throw new Error(`${fault?.file ?? 'its end'} is damaged: ${fault?.fault?.message ?? ''}`);
+    if (kind === 'backup') await writeBackupRecord(disk, partial, { ...source, head: report.head });
     await disk.rename(partial, to);
+    await disk.syncDir(dirname(partial));
     return { ...report, dir: to };
   } catch (error) {
-    await removeFiles(disk, partial)
-      .then(() => disk.removeEmptyDir?.(partial))
-      .catch(() => undefined);
+    await removeCopy(disk, partial).catch(() => undefined);
     throw toMemoirError(inOriginal(error, partial, from), `cannot copy the log in ${from} to ${to}`);
   }
 }
 
-/** True if a path leads to something in a folder. */
-function isWithin(path: string, folder: string): boolean {
-  const steps = relative(folder, path);
-  return steps !== '' && !/^\.\.(?:[/\\]|$)/.test(steps) && !isAbsolute(steps);
+interface CopiedLog extends Omit<BackupRecord, 'head'> {
+  /** Where its shutdown marker says that it ends; 0 without one. */
+  readonly markedHead: number;
+}
+
+async function copyUntilConsistent({ host }: FileLogSettings, from: string, to: string): Promise<CopiedLog> {
+  const { disk } = host;
+  for (let left = ATTEMPTS; left > 0; left--) {
+    try {
+      const dir = await contentsFolder(disk, from);
+      const source = await copyFiles(disk, dir, to);
+      if (source !== undefined && dir === (await contentsFolder(disk, from))) return source;
+    } catch (error) {
+      if (!hasCode(error, 'ENOENT')) throw error;
+    }
+    await removeAll(disk, to, await disk.list(to));
+    await new Promise<void>((resolve) => host.after(WAIT_MS, resolve));
+  }
+  const advice = 'an erasure or repair was interrupted: open the log for writing, which completes it';
+  throw new Error(isReplacing(await disk.list(from)) ? advice : `the files of ${from} change too fast`);
 }
 
 /** Damage is reported for the original, since the copy has been removed. */
@@ -89,41 +102,43 @@ function inOriginal(error: unknown, copy: string, from: string): unknown {
   });
 }
 
-/** Returns false if the writer has removed files that the copy needs, or replaced them by others. */
-async function copyFiles(disk: Disk, from: string, to: string): Promise<boolean> {
+/** Returns undefined if the writer has removed files that the copy needs, or replaced them by others. */
+async function copyFiles(disk: Disk, from: string, to: string): Promise<CopiedLog | undefined> {
+  const contents = await contentsId(disk, from);
+  if (contents === undefined) return undefined;
   const marker = await readShutdownMarker(disk, from);
   const names = await disk.list(from);
   const { segments, snapshots, start } = logFilesOf(names, marker);
-  try {
-    const contents = await contentsId(disk, from);
-    if (contents === undefined) return false;
-    // Snapshots first: the segments, copied later, then hold the entries up to them. The newest files first, since the
-    // writer removes the oldest ones.
-    const states: number[] = [];
-    for (const [offset, name] of snapshots.toReversed())
-      if (await copyIfExists(disk, `${from}/${name}`, `${to}/${snapshotName(offset)}`)) states.push(offset);
-    // So do the indexes. Opening the copy removes those that do not match.
-    for (const [, name] of indexesIn(names)) await copyIfExists(disk, `${from}/${name}`, `${to}/${name}`);
-    let copied = 0;
-    for (const [, name] of segments.toReversed()) {
-      if (!(await copyIfExists(disk, `${from}/${name}`, `${to}/${name}`))) break;
-      copied++;
-    }
-    if (copied < segments.length || states.length < snapshots.length) {
-      const floor = segments.at(-copied)?.[0] ?? Infinity;
-      const oldest = segmentsIn(await disk.list(from))[0]?.[0] ?? Infinity;
-      // With older files still there, the missing one was not removed in the usual order: the log was reset or damaged.
-      if (copied === 0 || oldest < floor) return false;
-      if (floor > 1 && !states.some((offset) => offset >= floor - 1)) return false;
-    }
-    if ((await contentsId(disk, from)) !== contents) return false;
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return false;
-    throw error;
+  // Their positions are not valid in the copy, which they are told. Without the file, they would begin again.
+  await copyIfExists(disk, `${from}/${CONSUMERS}`, `${to}/${CONSUMERS}`);
+  // Snapshots first: the segments, copied later, then hold the entries up to them. The newest files first, since the
+  // writer removes the oldest ones.
+  const states: number[] = [];
+  for (const [offset, name] of snapshots.toReversed())
+    if (await copyIfExists(disk, `${from}/${name}`, `${to}/${snapshotName(offset)}`)) states.push(offset);
+  // So do the indexes. Opening the copy removes those that do not match.
+  for (const [, name] of indexesIn(names)) await copyIfExists(disk, `${from}/${name}`, `${to}/${name}`);
+  let copied = 0;
+  for (const [, name] of segments.toReversed()) {
+    if (!(await copyIfExists(disk, `${from}/${name}`, `${to}/${name}`))) break;
+    copied++;
   }
+  if (copied < segments.length || states.length < snapshots.length) {
+    const floor = segments.at(-copied)?.[0] ?? Infinity;
+    const oldest = segmentsIn(await disk.list(from))[0]?.[0] ?? Infinity;
+    // With older files still there, the missing one was not removed in the usual order: the log was reset or damaged.
+    if (copied === 0 || oldest < floor) return undefined;
+    if (floor > 1 && !states.some((offset) => offset >= floor - 1)) return undefined;
+  }
+  if ((await contentsId(disk, from)) !== contents) return undefined;
   // Without segments, only the marker tells where the log begins.
   if (start !== undefined && segments.length === 0) await writeShutdownMarker(disk, to, start);
-  return true;
+  const header = await newestHeader(disk, to, await disk.list(to));
+  return {
+    lineage: marker?.lineage ?? header?.lineage ?? '',
+    erasure: header?.erasure ?? 0,
+    markedHead: marker?.offset ?? 0,
+  };
 }
 
 /** Returns false if the file does not exist. */
@@ -154,16 +169,5 @@ async function copyFile(disk: Disk, from: string, to: string): Promise<void> {
     }
   } finally {
     await source.close();
-  }
-}
-
-async function removeFiles(disk: Disk, dir: string): Promise<void> {
-  for (const name of await listIfExists(disk, dir)) {
-    const path = `${dir}/${name}`;
-    // Opening an incomplete copy moves files to such a folder.
-    if (name.startsWith('aside-')) {
-      await removeFiles(disk, path);
-      await disk.removeEmptyDir?.(path);
-    } else await removeIfExists(disk, path);
   }
 }

@@ -2,13 +2,13 @@ import { MemoirError } from '../../../platform/errors.js';
 import type { FrozenLog } from './copy-contents.js';
 import { followFileLog } from '../file-log-follower.js';
 import { openIfExists } from '../files/atomic-write.js';
-import { segmentsIn, SHUTDOWN_MARKER } from '../files/file-names.js';
+import { indexName, segmentsIn, SHUTDOWN_MARKER } from '../files/file-names.js';
 import { filePositionStore } from '../files/file-position-store.js';
 import { hasCode, type Disk, type DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
 import { logFilesOf } from '../recovery/log-reset.js';
 import { readShutdownMarker } from '../recovery/shutdown-marker.js';
-import { contentsId } from './contents-id.js';
+import { contentsFolder, contentsId } from './contents-id.js';
 
 /** Attempts to open all files while the writer removes or replaces some, and the time between two of them. */
 const ATTEMPTS = 100;
@@ -18,17 +18,24 @@ const WAIT_MS = 20;
  * Reads a folder as it is now. All files are opened first: an open file stays readable when the writer removes or
  * replaces it.
  *
+ * @param first the first entry that is needed, if not all are. Then only what is read or not indexed is verified.
  * @throws (rejects) `Damaged`, `FormatUnknown`, `LogRefused`
  */
-export async function withFrozenFolder<A>(host: Host, path: string, use: (from: FrozenLog) => Promise<A>): Promise<A> {
+export async function withFrozenFolder<A>(
+  host: Host,
+  path: string,
+  use: (from: FrozenLog) => Promise<A>,
+  first?: number,
+): Promise<A> {
   const { disk } = host;
-  const dir = (await disk.realPath?.(path)) ?? path;
+  const root = (await disk.realPath?.(path)) ?? path;
   for (let left = ATTEMPTS; left > 0; left--) {
+    const dir = await contentsFolder(disk, root);
     // Before the entries, so that no consumer is ahead of them.
     const positions = await filePositionStore(disk, dir).load();
     const files = new OpenFiles(disk, dir);
     try {
-      if (await files.openAll()) {
+      if ((await files.openAll(first)) && dir === (await contentsFolder(disk, root))) {
         const log = await followFileLog({ ...host, disk: files.asDisk() }, dir);
         const [newest = 0] = await log.shelf.list();
         if (newest > log.head)
@@ -55,22 +62,29 @@ class OpenFiles {
   }
 
   /** Returns false if files were removed or replaced meanwhile. */
-  async openAll(): Promise<boolean> {
+  async openAll(first: number | undefined): Promise<boolean> {
     const disk = this.#disk;
     const dir = this.#dir;
     try {
       const contents = await contentsId(disk, dir);
-      const marker = await openIfExists(disk, `${dir}/${SHUTDOWN_MARKER}`);
-      if (marker !== undefined) this.#byName.set(SHUTDOWN_MARKER, marker);
+      await this.#openIfExists(SHUTDOWN_MARKER);
       // Snapshots first: the segments that are listed later have the entries up to them.
       const { snapshots } = logFilesOf(await disk.list(dir), await readShutdownMarker(this.asDisk(), dir));
-      for (const [, name] of [...snapshots, ...segmentsIn(await disk.list(dir))])
+      const all = segmentsIn(await disk.list(dir));
+      const segments = all.filter((_, i) => (all[i + 1]?.[0] ?? Infinity) > (first ?? 0));
+      if (first !== undefined) for (const [base] of segments) await this.#openIfExists(indexName(base, false));
+      for (const [, name] of [...snapshots, ...segments])
         this.#byName.set(name, await disk.open(`${dir}/${name}`, 'read'));
       return contents !== undefined && contents === (await contentsId(disk, dir));
     } catch (error) {
       if (hasCode(error, 'ENOENT')) return false;
       throw error;
     }
+  }
+
+  async #openIfExists(name: string): Promise<void> {
+    const file = await openIfExists(this.#disk, `${this.#dir}/${name}`);
+    if (file !== undefined) this.#byName.set(name, file);
   }
 
   /** A disk on which the folder has only these files. */
@@ -80,7 +94,12 @@ class OpenFiles {
       if (file === undefined) return Promise.reject(Object.assign(new Error(`no file ${path}`), { code: 'ENOENT' }));
       return Promise.resolve({ ...file, close: () => Promise.resolve() });
     };
-    return { ...this.#disk, open, list: () => Promise.resolve([...this.#byName.keys()]) };
+    return {
+      ...this.#disk,
+      open,
+      syncDir: (path) => this.#disk.syncDir(path),
+      list: () => Promise.resolve([...this.#byName.keys()]),
+    };
   }
 
   async close(): Promise<void> {

@@ -6,6 +6,12 @@ const DIGITS = 16;
 export const TEMPORARY_SUFFIX = '.tmp';
 /** The file that records a clean shutdown and the last entry. */
 export const SHUTDOWN_MARKER = 'clean';
+/** The file with the positions of named consumers. */
+export const CONSUMERS = 'consumers';
+/** The file that says of which log a folder is a backup. */
+export const BACKUP_RECORD = 'backup-of';
+/** A folder with a whole copy, which is replacing the files of a backup. */
+export const NEXT_BACKUP = 'backup-next';
 
 export function segmentName(base: number): string {
   return `log-${padded(base)}.avro`;
@@ -32,7 +38,7 @@ export function resetSnapshotsIn(names: readonly string[]): readonly string[] {
 /** The names of memoir's temporary files; other programs may use the same suffix. */
 export function temporaryFilesIn(names: readonly string[]): readonly string[] {
   const finalName =
-    /(?:log|snapshot)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|clean|consumers|begin-[0-9a-f]{32}\.avro/;
+    /(?:log|snapshot)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|clean|consumers|backup-of|begin-[0-9a-f]{32}\.avro/;
   const temporary = new RegExp(String.raw`^(?:(?:${finalName.source})(?:\.[0-9a-f]{8})?|lock-[0-9a-f]{32})\.tmp$`);
   return names.filter((name) => temporary.test(name));
 }

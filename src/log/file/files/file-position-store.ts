@@ -4,22 +4,21 @@ import { decodePositions, encodePositions } from '../../format/consumer-position
 import type { Disk } from '../host/disk.js';
 import { readIfExists, writeAtomically } from './atomic-write.js';
 import { refusedError } from './file-errors.js';
-
-const NAME = 'consumers';
+import { CONSUMERS } from './file-names.js';
 
 /** Stores the positions of named consumers in a file of the log's folder. */
 export function filePositionStore(disk: Disk, dir: string): PositionStore {
   return {
     async load() {
-      const path = `${dir}/${NAME}`;
+      const path = `${dir}/${CONSUMERS}`;
       const bytes = await readIfExists(disk, path).catch((error: unknown) => {
         throw refusedError(`cannot read ${path}`, error);
       });
       return bytes === undefined ? [] : decode(bytes, path);
     },
     async save(positions) {
-      await writeAtomically(disk, dir, NAME, [encodePositions(positions)]).catch((error: unknown) => {
-        throw refusedError(`cannot write ${dir}/${NAME}`, error);
+      await writeAtomically(disk, dir, CONSUMERS, [encodePositions(positions)]).catch((error: unknown) => {
+        throw refusedError(`cannot write ${dir}/${CONSUMERS}`, error);
       });
     },
   };

@@ -2,6 +2,8 @@
 // - Reads are `repeatable read`, so they see one moment of the log and block no writer ("Transaction Isolation" in
 //   PostgreSQL's manual).
 // - A restore appears whole or not at all. It holds the lock that the first append to a log takes.
+import { avro } from '../../../codecs/avro/avro-codec.js';
+import { json } from '../../../codecs/json/json-codec.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
 import { BlockAppender } from '../../blocks/block-appender.js';
@@ -10,7 +12,9 @@ import { readBlock } from '../../blocks/block-chain.js';
 import { ANY_PROCESS } from '../../blocks/block.js';
 import type { ByteLog } from '../../byte-log.js';
 import { withFrozenFolder } from '../../file/backup/frozen-folder.js';
-import { writeFolder } from '../../file/backup/write-folder.js';
+import { logUntil } from '../../file/backup/moment.js';
+import { updateBackup, type BackupUpdate } from '../../file/backup/update-backup.js';
+import { writeFolder, type FolderCopySettings } from '../../file/backup/write-folder.js';
 import { nodeHost } from '../../file/host/node-host.js';
 import type { LogReport } from '../../file/repair/verify.js';
 import { copyContents, type FrozenLog, type OnRead } from '../../file/backup/copy-contents.js';
@@ -79,18 +83,27 @@ export class LogMaintenance {
 
   /** Copies the log to a new folder. @throws (rejects) `LogNotEmpty`, `Damaged`, `LogRefused` */
   backup(dir: string, onRead: OnRead): Promise<LogReport> {
-    return this.#read(async (log: ByteLog) => {
-      const positions = (await log.positions?.load()) ?? [];
-      return writeFolder(nodeHost(), { log, positions }, dir, onRead);
-    });
+    return this.#read(async (log) =>
+      writeFolder(copySettings(onRead), { ...(await frozen(log)), movesConsumers: true }, dir, 'backup'),
+    );
   }
 
-  /** Creates the log from a folder. @throws (rejects) `LogNotEmpty`, `Damaged`, `LogRefused`, `OutcomeUnknown` */
-  async restore(dir: string, onRead: OnRead): Promise<void> {
+  /** As `updateBackup` of a `fileLog`. */
+  updateBackup(dir: string, onRead: OnRead): Promise<BackupUpdate> {
+    return updateBackup(copySettings(onRead), (use) => this.#read(async (log) => use(await frozen(log))), dir);
+  }
+
+  /**
+   * Creates the log from a folder, or from its history up to a moment.
+   *
+   * @returns the projections that lack rows because of an erasure after that moment
+   * @throws (rejects) `LogNotEmpty`, `Damaged`, `LogRefused`, `OutcomeUnknown`, `OffsetCompacted`, `OffsetInFuture`
+   */
+  async restore(dir: string, onRead: OnRead, at?: number | Date): Promise<readonly string[]> {
     const place = placeOf(this.address);
     // Opening creates the tables.
     await (await PostgresBlockStore.open(this.address)).close();
-    await withConnection(this.address.connectionString, async (query) => {
+    return withConnection(this.address.connectionString, async (query) => {
       const store = new TransactionStore(query, place);
       await beginExclusive(query, digestOf(place.blocks, place.name));
       await query(ALLOW_PAUSES);
@@ -98,8 +111,12 @@ export class LogMaintenance {
         const advice = `give another name, or delete its rows from ${place.blocks} and ${place.values}`;
         throw new MemoirError('LogNotEmpty', `the log ${place.name} exists: ${advice}`);
       }
-      await withFrozenFolder(nodeHost(), dir, (from) => fill(store, from, onRead));
-      await query('commit');
+      return withFrozenFolder(nodeHost(), dir, async (from) => {
+        const past = at === undefined ? undefined : await logUntil(from, at);
+        await fill(store, past ?? { ...from, movesConsumers: true }, onRead);
+        await query('commit');
+        return past?.staleProjections ?? [];
+      });
     });
   }
 
@@ -112,6 +129,14 @@ export class LogMaintenance {
       return result;
     });
   }
+}
+
+function copySettings(onRead: OnRead): FolderCopySettings {
+  return { host: nodeHost(), codecs: [avro, json], onRead };
+}
+
+async function frozen(log: ByteLog & FrozenLog['log']): Promise<FrozenLog> {
+  return { log, positions: (await log.positions?.load()) ?? [] };
 }
 
 /** Unlike `refresh`, this does not renew the lineage after a failover, which would be a write. */
@@ -134,6 +159,6 @@ async function fill(store: TransactionStore, from: FrozenLog, onRead: OnRead): P
     timeline: await store.timeline(),
   });
   const log = await openLog(store);
-  await copyContents(from, log, onRead);
+  await copyContents(copySettings(onRead), from, log);
   await appender.append(log.newest, { writer: '' });
 }

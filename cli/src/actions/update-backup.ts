@@ -1,0 +1,86 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import type { MemoirError } from 'memoir';
+import { fileLog, type BackupUpdate } from 'memoir/log/file';
+
+import type { Folder } from '../data/folder.js';
+import { folderAt, locate, type DataOptions } from '../data/locate.js';
+import { EXIT, Failure, isMemoirError } from '../failure.js';
+import { rangeText } from '../output/log-facts.js';
+import { ReadProgress } from '../output/read-progress.js';
+import type { Terminal } from '../output/terminal.js';
+import { isPostgresUrl } from '../postgres/connection-url.js';
+import { PostgresLog } from '../postgres/postgres-log.js';
+
+export interface UpdateOptions extends DataOptions {
+  readonly json?: boolean;
+  readonly update?: boolean;
+  /** In seconds. */
+  readonly every?: number;
+}
+
+export async function runUpdate(terminal: Terminal, from: string, to: string, options: UpdateOptions): Promise<void> {
+  if (isPostgresUrl(to)) throw new Failure(EXIT.usage, 'only a backup in a folder can be updated');
+  const { dir } = folderAt(to);
+  const source = await locate(from, options);
+  // Fails with a sentence that says what is missing.
+  if (await source.isMissing()) await source.inspect();
+  const update = (): Promise<BackupUpdate> => updateOnce(terminal, source, dir);
+  const print = (done: BackupUpdate): Promise<void> =>
+    terminal.write(`${options.json === true ? JSON.stringify(done) : updateText(done)}\n`);
+  try {
+    await print(await update());
+    if (options.every !== undefined)
+      for await (const done of repeat(terminal, update, options.every)) await print(done);
+  } catch (error) {
+    if (isMemoirError(error) && error.code === 'LineageChanged') throw new Failure(EXIT.usage, error.message);
+    if (!terminal.signal.aborted) throw error;
+    if (options.every === undefined)
+      throw new Failure(EXIT.interrupted, `interrupted: ${to} has lost nothing, but is not up to date`);
+  }
+}
+
+/** Yields the updates that copy something, or follow a failure. Throws when the terminal's signal aborts. */
+async function* repeat(
+  terminal: Terminal,
+  update: () => Promise<BackupUpdate>,
+  seconds: number,
+): AsyncGenerator<BackupUpdate> {
+  const { signal } = terminal;
+  let failure: MemoirError | undefined;
+  for (;;) {
+    await sleep(seconds * 1000, undefined, { signal });
+    try {
+      const done = await update();
+      if (done.copied > 0 || done.isReplaced || failure !== undefined) yield done;
+      failure = undefined;
+    } catch (error) {
+      if (signal.aborted || !isMemoirError(error) || !mayPass(error, failure)) throw error;
+      if (error.message !== failure?.message)
+        terminal.warn(`memoir: ${error.message}. Trying again every ${seconds} s`);
+      failure = error;
+    }
+  }
+}
+
+/** True for a database that is down, a full disk, and another update. */
+function mayPass({ code }: MemoirError, previous: MemoirError | undefined): boolean {
+  // The first append of a program that has just started can look like damage to a closed log.
+  if (code === 'Damaged') return previous?.code !== code;
+  return code === 'LogRefused' || code === 'LogLocked';
+}
+
+function updateOnce(terminal: Terminal, source: Folder | PostgresLog, to: string): Promise<BackupUpdate> {
+  const { signal } = terminal;
+  const { bytes } = new ReadProgress(terminal, `copying ${source.label}`);
+  if (!(source instanceof PostgresLog)) return fileLog({ dir: source.dir, onRead: bytes }).updateBackup(to, { signal });
+  return source.existing.updateBackup(to, (count) => {
+    signal.throwIfAborted();
+    bytes(count);
+  });
+}
+
+function updateText(done: BackupUpdate): string {
+  const copied = done.isReplaced ? 'all copied again after an erasure' : `${done.copied} new`;
+  return `${done.dir}: ${rangeText(done)}, ${copied}`;
+}

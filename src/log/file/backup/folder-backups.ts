@@ -1,0 +1,57 @@
+import { checkOptions } from '../../../platform/errors.js';
+import type { FileLogSettings } from '../file-log-settings.js';
+import { toMemoirError } from '../files/file-errors.js';
+import type { LogReport } from '../repair/verify.js';
+import { copyLog } from './copy-log.js';
+import { checkOutside } from './folders.js';
+import { withFrozenFolder } from './frozen-folder.js';
+import { logUntil } from './moment.js';
+import { updateBackup, type BackupUpdate } from './update-backup.js';
+import { writeFolder } from './write-folder.js';
+
+/** Options of `restore` of a `fileLog`. */
+export interface RestoreBackupOptions {
+  /** The offset of the last batch to restore, or a time. Default: all batches. */
+  readonly at?: number | Date | undefined;
+}
+
+/** The state of a restored folder. */
+export interface RestoredLog extends LogReport {
+  /** With `at`: the projections that lack rows because of a later erasure. Call `store.rebuild` for each. */
+  readonly staleProjections?: readonly string[];
+}
+
+/** Options of `updateBackup`. */
+export interface UpdateBackupOptions {
+  /** Stops the copying. The backup stays usable. */
+  readonly signal?: AbortSignal;
+}
+
+export async function restoreFolder(
+  settings: FileLogSettings,
+  from: string,
+  options: RestoreBackupOptions,
+): Promise<RestoredLog> {
+  checkOptions('restore', options, ['at']);
+  const { host, dir } = settings;
+  const { at } = options;
+  if (at === undefined) return copyLog(settings, from, dir, 'restore');
+  checkOutside(dir, from);
+  return withFrozenFolder(host, from, async (source) => {
+    const past = await logUntil(source, at);
+    return { ...(await writeFolder(settings, past, dir, 'restore')), staleProjections: past.staleProjections };
+  }).catch((error: unknown) => {
+    throw toMemoirError(error, `cannot copy the log in ${from} to ${dir}`);
+  });
+}
+
+export async function updateBackupOfFolder(
+  { host, dir, codecs }: FileLogSettings,
+  to: string,
+  options: UpdateBackupOptions,
+): Promise<BackupUpdate> {
+  checkOptions('updateBackup', options, ['signal']);
+  checkOutside(to, dir);
+  const onRead = (): void => options.signal?.throwIfAborted();
+  return updateBackup({ host, codecs, onRead }, (use, from) => withFrozenFolder(host, dir, use, from), to);
+}

@@ -1,0 +1,62 @@
+import { MemoirError, show } from '../../../platform/errors.js';
+import type { ReadableLog } from '../../byte-log.js';
+import { offsetAtTime, sequencesOf } from '../../format/stored-entries.js';
+import { inFutureError } from '../../position.js';
+import type { FrozenLog } from './copy-contents.js';
+import { missingStateError, usableSnapshots } from './verify-contents.js';
+
+/** The past of a log, as if nothing had followed. */
+export interface LogUntil extends FrozenLog {
+  /** The projections from whose tables at that moment a later erasure has removed rows. */
+  readonly staleProjections: readonly string[];
+}
+
+/** The sequence with the first offset of such states, and the projection. Its value is the last offset. */
+const INCOMPLETE = /^memoir\.incomplete\.(\d+)\.(.+)$/s;
+
+/** @throws (rejects) `OffsetInvalid`, `OffsetCompacted`, `OffsetInFuture`, `Damaged` */
+export async function logUntil({ log, positions }: FrozenLog, at: number | Date): Promise<LogUntil> {
+  const { lineage, floor, erasure } = log;
+  const usable = await usableSnapshots(log);
+  const oldest = floor === 1 ? 0 : usable[0];
+  if (oldest === undefined) throw missingStateError(log);
+  const head = await offsetOfMoment(log, at, oldest);
+  // A later release may have saved the snapshot at the head. For the same reason, there is no `newestSchema`.
+  const snapshots = usable.filter((offset) => offset < head || offset === oldest).reverse();
+  return {
+    log: {
+      lineage,
+      floor,
+      head,
+      erasure,
+      read: (from, to = head) => log.read(from, Math.min(to, head)),
+      shelf: { list: () => Promise.resolve(snapshots), open: (offset) => log.shelf.open(offset) },
+    },
+    positions,
+    staleProjections: await staleProjectionsAt(log, head),
+  };
+}
+
+async function offsetOfMoment(log: ReadableLog, at: number | Date, oldest: number): Promise<number> {
+  const isTime = at instanceof Date;
+  if (isTime ? Number.isNaN(at.getTime()) : !Number.isSafeInteger(at) || at < 0)
+    throw new MemoirError('OffsetInvalid', `at must be a whole number from 0 or a valid Date, got ${show(at)}`);
+  const { floor, head } = log;
+  const offset = isTime ? await offsetAtTime(log, at.getTime()) : at;
+  if (offset > head) throw inFutureError(log, offset);
+  if (offset >= oldest && (offset >= floor || !isTime)) return offset;
+  const moment = isTime ? at.toISOString() : `offset ${at}`;
+  const message = `the history does not reach back to ${moment}: the offsets ${oldest} to ${head} can be restored`;
+  throw new MemoirError('OffsetCompacted', message, { requested: offset, floor, head });
+}
+
+async function staleProjectionsAt(log: ReadableLog, offset: number): Promise<readonly string[]> {
+  const names = new Set<string>();
+  for await (const entry of log.read(offset + 1)) {
+    for (const [sequence, last] of sequencesOf(entry)) {
+      const [, first, name] = INCOMPLETE.exec(sequence) ?? [];
+      if (name !== undefined && Number(first) <= offset && offset <= last) names.add(name);
+    }
+  }
+  return [...names];
+}

@@ -1,0 +1,120 @@
+// - An update changes nothing unless the source continues the backup.
+// - It removes no batches, whatever the source retains. Only after an erasure does it replace them all.
+// - It holds the lock of the backup. Readers need none: every file appears whole, and batches before their snapshots.
+import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
+import { MemoirError } from '../../../platform/errors.js';
+import { encodePositions } from '../../format/consumer-positions.js';
+import { removeTemporaryFiles } from '../files/atomic-write.js';
+import { toMemoirError } from '../files/file-errors.js';
+import { BACKUP_RECORD, NEXT_BACKUP, snapshotName } from '../files/file-names.js';
+import { listIfExists, type Disk } from '../host/disk.js';
+import { fencedDisk } from '../lock/fenced-disk.js';
+import { acquireWriterLock } from '../lock/writer-lock.js';
+import { readBackupRecord, writeBackupRecord } from './backup-record.js';
+import { checkSource, type FoundBackup } from './check-source.js';
+import { copyEntries, copySnapshots, type FrozenLog } from './copy-contents.js';
+import { CopyWriter } from './copy-writer.js';
+import { readFolderEnd } from './folder-end.js';
+import { removeAll } from './folders.js';
+import { finishReplacingBackup, replaceBackup, STAGED_BACKUP } from './replace-backup.js';
+import type { FolderCopySettings } from './write-folder.js';
+
+/** What an update of a backup has done. */
+export interface BackupUpdate {
+  readonly dir: string;
+  /** The oldest batch in the backup. */
+  readonly floor: number;
+  /** The newest batch in the backup. */
+  readonly head: number;
+  /** The number of batches that were copied. */
+  readonly copied: number;
+  /** True if all files were replaced, because of an erasure. */
+  readonly isReplaced: boolean;
+}
+
+/** Reads a log as it is now. It may leave out entries before the offset `from`. */
+type ReadSource = <A>(use: (source: FrozenLog) => Promise<A>, from?: number) => Promise<A>;
+
+/**
+ * Brings a backup up to date, or creates it.
+ *
+ * @throws (rejects) `LineageChanged`, `OffsetCompacted`, `LogNotEmpty`, `LogLocked`, `Damaged`, `LogRefused`
+ */
+export async function updateBackup(settings: FolderCopySettings, read: ReadSource, dir: string): Promise<BackupUpdate> {
+  const { host } = settings;
+  try {
+    await checkTarget(host.disk, dir);
+    await host.disk.makeDir(dir);
+    const lock = await acquireWriterLock(host, dir);
+    try {
+      return await updateLocked({ ...settings, host: { ...host, disk: fencedDisk(host.disk, lock) } }, read, dir);
+    } finally {
+      await lock.release();
+    }
+  } catch (error) {
+    throw toMemoirError(error, `cannot update the backup in ${dir}`);
+  }
+}
+
+async function checkTarget(disk: Disk, dir: string): Promise<void> {
+  const names = await listIfExists(disk, dir);
+  if (names.includes(BACKUP_RECORD) || names.includes(NEXT_BACKUP)) return;
+  // An interrupted first update leaves these.
+  if (names.every((name) => name === STAGED_BACKUP || name.startsWith('lock-'))) return;
+  const message = `${dir} is not a backup, or one of an older version of memoir: give a folder that does not exist`;
+  throw new MemoirError('LogNotEmpty', message, { file: dir });
+}
+
+async function updateLocked(settings: FolderCopySettings, read: ReadSource, dir: string): Promise<BackupUpdate> {
+  const { disk } = settings.host;
+  await removeTemporaryFiles(disk, dir, await disk.list(dir));
+  await finishReplacingBackup(disk, dir);
+  const record = await readBackupRecord(disk, dir);
+  const backup = record && { dir, record, end: await readFolderEnd(settings.host, dir) };
+  const update = backup && (await read((source) => copyNew(settings, source, backup), backup.end.last.offset));
+  if (update !== undefined) return update;
+  return read(async (source) => {
+    const { lineage, floor, head } = source.log;
+    if (backup !== undefined) await checkSource(source, backup);
+    if (lineage === '') throw new Error('the source has no log');
+    await replaceBackup(settings, source, dir);
+    return { dir, floor, head, copied: head + 1 - floor, isReplaced: backup !== undefined };
+  });
+}
+
+/** Returns undefined if that is not enough, because the source has erased values. */
+async function copyNew(
+  settings: FolderCopySettings,
+  source: FrozenLog,
+  backup: FoundBackup,
+): Promise<BackupUpdate | undefined> {
+  const { log, positions } = source;
+  const { dir, record, end } = backup;
+  await checkSource(source, backup);
+  if (log.erasure !== record.erasure) return undefined;
+  if (log.head !== record.head || log.lineage !== record.lineage) await writeBackupRecord(settings.host.disk, dir, log);
+  const writer = new CopyWriter(settings.host, dir, end);
+  await copyEntries(settings, log, writer, end.last.offset + 1);
+  await writer.flush();
+  if (!equalBytes(encodePositions(positions), encodePositions(await writer.positions.load())))
+    await writer.positions.save(positions);
+  await updateSnapshots(settings, source, writer, backup);
+  return { dir, floor: end.floor, head: log.head, copied: log.head - end.last.offset, isReplaced: false };
+}
+
+/** Copies newer snapshots. They replace those that the source has removed, but for the one that the history needs. */
+async function updateSnapshots(
+  settings: FolderCopySettings,
+  { log }: FrozenLog,
+  writer: CopyWriter,
+  { dir, end }: FoundBackup,
+): Promise<void> {
+  const present = await writer.shelf.list();
+  const offered = await log.shelf.list();
+  const newer = offered.filter((offset) => offset > (present[0] ?? 0) && offset <= log.head).reverse();
+  if (newer.length === 0) return;
+  await copySnapshots(settings, log, writer, newer);
+  const needed = end.floor > 1 ? present.findLast((offset) => offset >= end.floor - 1) : undefined;
+  const removed = present.filter((offset) => offset !== needed && !offered.includes(offset));
+  await removeAll(settings.host.disk, dir, removed.map(snapshotName));
+}

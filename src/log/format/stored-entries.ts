@@ -1,0 +1,50 @@
+// What can be read of stored batches without their schema. All begin with the offset, time, id, meta and sequences.
+import { ByteReader } from '../../codecs/bytes/byte-reader.js';
+import type { LogEntry, ReadableLog } from '../byte-log.js';
+import { readSequences } from './batch-coder.js';
+
+type Entries = Pick<ReadableLog, 'floor' | 'head' | 'read'>;
+
+/** Undefined if the log does not have it. */
+export async function entryAt(log: Entries, offset: number): Promise<LogEntry | undefined> {
+  if (offset < log.floor || offset > log.head) return undefined;
+  let found: LogEntry | undefined;
+  for await (const entry of log.read(offset, offset)) found = entry;
+  return found;
+}
+
+/**
+ * The offset of the last batch until a time; one below the floor if all are later. It reads a few batches only.
+ *
+ * @example
+ * ```ts ignore it needs a log
+ * const offset = await offsetAtTime(await plan.follow(), Date.parse('2026-03-01'));
+ * ```
+ */
+export async function offsetAtTime(log: Entries, time: number): Promise<number> {
+  let low = log.floor;
+  let high = log.head + 1;
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    for await (const entry of log.read(middle, middle)) {
+      if (timeOf(entry) <= time) low = middle + 1;
+      else high = middle;
+    }
+  }
+  return low - 1;
+}
+
+export function timeOf({ body }: LogEntry): number {
+  const from = new ByteReader(body);
+  from.long(); // offset
+  return from.long();
+}
+
+export function sequencesOf({ body }: LogEntry): ReturnType<typeof readSequences> {
+  const from = new ByteReader(body);
+  from.long(); // offset
+  from.long(); // time
+  if (from.long() !== 0) from.counted(); // id
+  from.counted(); // meta
+  return readSequences(from);
+}

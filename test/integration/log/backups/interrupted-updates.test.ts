@@ -1,0 +1,89 @@
+import { describe, expect, it } from 'vitest';
+
+import { idsIn, openPeople } from '../../../support/logs/backups.js';
+import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../support/logs/simulated-host.js';
+
+const host = new SimulatedHost();
+const update = (disk: SimulatedDisk) => host.fireTimersUntil(host.plan(disk).updateBackup('backup'));
+
+const SITUATIONS = ['no backup', 'new batches', 'a backup without batches', 'an erasure'] as const;
+
+async function prepare(situation: (typeof SITUATIONS)[number]): Promise<SimulatedDisk> {
+  const disk = new SimulatedDisk();
+  await using program = await openPeople(host.plan(disk, { segmentBytes: 2 ** 20 }));
+  const { store, add } = program;
+  await add(2);
+  await store.saveSnapshot();
+  if (situation === 'a backup without batches') await store.restore(await store.snapshot().toBytes());
+  if (situation !== 'no backup') await update(disk);
+  await add(2);
+  if (situation === 'an erasure') await store.erase({ table: 'people', key: 1 });
+  await store.saveSnapshot();
+  return disk;
+}
+
+async function restoredIds(from: SimulatedDisk): Promise<readonly number[]> {
+  const plan = host.plan(from.copy(), { dir: 'restored' });
+  await host.fireTimersUntil(plan.restore('backup'));
+  return idsIn(plan);
+}
+
+const FAILURES = {
+  'a kill': ['crash', (disk: SimulatedDisk) => disk.afterKill()],
+  'a power cut': ['crash', (disk: SimulatedDisk) => disk.afterCrash({ names: 0, bytes: 0 })],
+  'a power cut that keeps names': ['crash', (disk: SimulatedDisk) => disk.afterCrash({ names: Infinity, bytes: 9 })],
+  'a full disk': ['ENOSPC', (disk: SimulatedDisk) => disk.afterKill()],
+} as const;
+
+describe.each(SITUATIONS)('an update that finds %s', (situation) => {
+  const latest = situation === 'an erasure' ? [2, 3, 4] : [1, 2, 3, 4];
+
+  it.each(Object.entries(FAILURES))('survives %s at every step', { timeout: 120_000 }, async (_, [fault, restart]) => {
+    const prepared = await prepare(situation);
+    const undisturbed = prepared.copy();
+    await update(undisturbed);
+    expect(await restoredIds(undisturbed.afterCrash({ names: 0, bytes: 0 }))).toEqual(latest);
+    for (const [step, call] of undisturbed.calls.entries()) {
+      // These change nothing.
+      if (/^(?:read|size|list) /.test(call)) continue;
+      const failing = prepared.copy();
+      failing.faults = (number) => (number === step ? fault : undefined);
+      await update(failing).catch(() => undefined);
+      host.kill();
+      const disk = restart(failing);
+      const left = situation === 'no backup' ? latest : await restoredIds(disk);
+      expect([[1, 2], latest]).toContainEqual(left);
+      await update(disk);
+      expect([call, await restoredIds(disk)]).toEqual([call, latest]);
+      expect(disk.paths.filter((path) => /^backup\/.*(?:tmp|next)/.test(path))).toEqual([]);
+      const hasValue = disk.paths.some((path) => Buffer.from(disk.bytesOf(path)).includes('Person 1.'));
+      expect(hasValue).toBe(situation !== 'an erasure');
+    }
+  });
+});
+
+it.each(['new batches', 'an erasure'] as const)(
+  'restores at every step of an update with %s',
+  async (situation) => {
+    const prepared = await prepare(situation);
+    const undisturbed = prepared.copy();
+    await update(undisturbed);
+    for (const step of undisturbed.calls.keys()) {
+      const disk = prepared.copy();
+      const reached = new Promise<void>((resolve) => {
+        disk.faults = (number) => (number === step ? void resolve() : undefined);
+      });
+      const restore = async (dir: string, at?: number) => {
+        await reached;
+        return (await host.plan(disk, { dir }).restore('backup', { at })).head;
+      };
+      const [{ head }, whole, past] = await host.fireTimersUntil(
+        Promise.all([update(disk), restore('whole'), restore('past', 2)]),
+      );
+      expect([2, head]).toContain(whole);
+      expect(past).toBe(2);
+    }
+  },
+  120_000,
+);
