@@ -18,6 +18,7 @@ export type { StoredRecord } from '../features/recorded-commands/stored-record.j
 export type { CommandNames, CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { AnyBatch, AnyChange } from '../log/batch.js';
 export { RECORD, withoutRecord } from '../log/command-record.js';
+export { offsetAtTime } from '../log/format/stored-entries.js';
 export { onAbort, unlessAborted } from '../platform/abort.js';
 export { detached } from '../platform/async-context.js';
 export { binarySearch } from '../platform/binary-search.js';

@@ -7,6 +7,7 @@ import {
   type RowChange,
   type Tables,
 } from 'memoir';
+import { offsetAtTime } from 'memoir/internal';
 
 import { loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
 import { EXIT, Failure } from '../failure.js';
@@ -14,7 +15,6 @@ import { locate, type DataOptions } from './locate.js';
 import type { Contents, ReadablePlan, StoredLog } from './stored-log.js';
 import { withHistory } from './log-with-history.js';
 import { ReadProgress } from '../output/read-progress.js';
-import { offsetAtTime } from './offset-at-time.js';
 import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
 import { storedSchema } from './stored-schema.js';
 import { printable, type Terminal } from '../output/terminal.js';

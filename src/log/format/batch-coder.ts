@@ -200,7 +200,7 @@ interface BatchHead {
   readonly sequences: AnyBatch['sequences'];
 }
 
-function readBatchHead(from: ByteReader): BatchHead {
+export function readBatchHead(from: ByteReader): BatchHead {
   const offset = from.long();
   const at = from.long();
   const idBranch = readBranch(from, 3);

@@ -1,7 +1,7 @@
 // What can be read of stored batches without their schema. All begin with the offset, time, id, meta and sequences.
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import type { LogEntry, ReadableLog } from '../byte-log.js';
-import { readSequences } from './batch-coder.js';
+import { readBatchHead } from './batch-coder.js';
 
 type Entries = Pick<ReadableLog, 'floor' | 'head' | 'read'>;
 
@@ -35,16 +35,9 @@ export async function offsetAtTime(log: Entries, time: number): Promise<number> 
 }
 
 export function timeOf({ body }: LogEntry): number {
-  const from = new ByteReader(body);
-  from.long(); // offset
-  return from.long();
+  return readBatchHead(new ByteReader(body)).at;
 }
 
-export function sequencesOf({ body }: LogEntry): ReturnType<typeof readSequences> {
-  const from = new ByteReader(body);
-  from.long(); // offset
-  from.long(); // time
-  if (from.long() !== 0) from.counted(); // id
-  from.counted(); // meta
-  return readSequences(from);
+export function sequencesOf({ body }: LogEntry): readonly (readonly [string, number])[] {
+  return Object.entries(readBatchHead(new ByteReader(body)).sequences ?? {});
 }

@@ -2,7 +2,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync 
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { effects, openStore, projection, table } from 'memoir';
+import { effects, openStore, projection } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { beforeEach, describe, expect, it } from 'vitest';
 
@@ -109,7 +109,10 @@ describe('an update', () => {
   });
 
   it('continues after a crash that has lost nothing', async () => {
-    for (const step of [grow, update, crash, grow]) await step();
+    await grow();
+    await update();
+    crash();
+    await grow();
     expect(await update()).toMatchObject({ head: 4, copied: 2 });
   });
 

@@ -72,7 +72,9 @@ it.each(['new batches', 'an erasure'] as const)(
     for (const step of undisturbed.calls.keys()) {
       const disk = prepared.copy();
       const reached = new Promise<void>((resolve) => {
-        disk.faults = (number) => (number === step ? void resolve() : undefined);
+        disk.faults = (number): undefined => {
+          if (number === step) resolve();
+        };
       });
       const restore = async (dir: string, at?: number) => {
         await reached;
