@@ -26,6 +26,7 @@ export class Outbox {
   process: string | undefined;
   /** The names of the effects that handle an event type. */
   readonly #byType = new Map<string, string[]>();
+  readonly #skipped = new WeakSet<OpenTransaction>();
 
   constructor(effects: readonly EffectDefinition[], events: ReadonlyMap<string, EventDefinition>) {
     this.effects = effects;
@@ -37,7 +38,7 @@ export class Outbox {
   /** Stores what is due for the events of a transaction. Returns the given changes, followed by those of its tables. */
   record(tx: OpenTransaction, changes: readonly AnyChange[]): readonly AnyChange[] {
     const { engine, events } = tx;
-    if (events === undefined) return changes;
+    if (events === undefined || this.#skipped.has(tx)) return changes;
     const { savepoint } = engine;
     let origin: Origin | undefined;
     for (const [i, event] of events.entries()) {
@@ -47,6 +48,11 @@ export class Outbox {
       }
     }
     return engine.savepoint === savepoint ? changes : changes.concat(engine.changes(changeOf, savepoint));
+  }
+
+  /** Stores nothing for a transaction that repeats a batch whose deliveries exist already. */
+  skip(tx: OpenTransaction): void {
+    this.#skipped.add(tx);
   }
 
   /** Stores what is due for the events of an earlier batch that have one of these types. */

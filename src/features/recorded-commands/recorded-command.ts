@@ -69,7 +69,7 @@ export function recordedCommand(batch: RecordedBatch): RecordedCommand | undefin
 }
 
 /** The row of the outcome is missing if a queued command returned nothing, or if an erasure has changed its key. */
-function outcomeOf({ meta, changes }: RecordedBatch): RecordedOutcome {
+export function outcomeOf({ meta, changes }: RecordedBatch): RecordedOutcome {
   const stored = changes.find(
     ({ table, after }) => after !== undefined && (table === OUTCOMES || table === COMMAND_IDS),
   );
