@@ -5,6 +5,7 @@ import type { AsyncBody } from '../features/async-transactions/async-types.js';
 import type { ErasureReceipt } from '../features/erasure/erasure-types.js';
 import type { Projection } from '../features/derived-tables/definition/projection-types.js';
 import type { UndoMethod, UndoRange } from '../features/undo/undo-types.js';
+import { mergeFork } from '../features/merge/merge-fork.js';
 import { undo } from '../features/undo/undo.js';
 import { type Position } from '../log/position.js';
 import { IS_ASYNC } from '../store/is-async.js';
@@ -102,6 +103,11 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   /** The type of the result depends on the options: see `UndoMethod`. */
   undo(target: number | Position | UndoRange, options: object = {}): never {
     return undo(this.#parts, this.#writer, target, options) as never;
+  }
+
+  /** The type of the result depends on the options: see `MergeMethod`. */
+  async merge(fork: { readonly origin: Position }, options: object = {}): Promise<never> {
+    return mergeFork(this.#parts, this.#writer, fork, options) as Promise<never>;
   }
 
   /** For `undoStacks`. */

@@ -39,6 +39,7 @@ export interface ErrorFields {
     | 'QuotaExceeded'
     | 'RowsChanged'
     | 'MergeConflict'
+    | 'AlreadyMerged'
     | 'ExpiredRowStuck'
     | 'EffectFailed'
     | 'TimerParked'

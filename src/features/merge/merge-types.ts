@@ -2,7 +2,10 @@ import type { DomainEvent, Events, NoEvents } from '../../codecs/definitions/eve
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { KeyOf, RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import type { Change } from '../../log/batch.js';
+import type { Position } from '../../log/position.js';
+import type { Abort } from '../../platform/abort.js';
 import type { MemoirError } from '../../platform/errors.js';
+import type { Appended, Repeated, TransactOptions } from '../../txn/transaction-types.js';
 
 /**
  * A row that a merge cannot decide by itself. `ours` is the row in the store, `theirs` is the row that is merged into
@@ -49,4 +52,40 @@ export interface MergePreview<S extends Tables, E extends Events = NoEvents> {
   readonly resolved: readonly MergeConflict<S, E>[];
   /** The errors with which constraints would refuse the batch. */
   readonly violations: readonly MemoirError[];
+}
+
+/** Options of `merge`. */
+export interface MergeOptions<S extends Tables, E extends Events = NoEvents> extends Pick<
+  TransactOptions<S>,
+  'meta' | 'id'
+> {
+  /** Decides conflicts: `ours` is the parent's row, and `theirs` is the fork's. */
+  readonly resolve?: ResolveConflict<S, E>;
+  /** Emits the fork's events in the parent, except those up to the end of a replay. Default: false. */
+  readonly events?: boolean;
+  /** Merges the timers that the fork has set, cancelled or fired. Default: false. */
+  readonly timers?: boolean;
+  /** Ends the merge with `WaitAborted` while it reads the fork. */
+  readonly signal?: Abort;
+}
+
+export interface MergeMethod<S extends Tables, E extends Events> {
+  /** Shows what a merge would do, and commits nothing. */
+  merge(
+    fork: { readonly origin: Position },
+    options: MergeOptions<S, E> & { readonly dryRun: true },
+  ): Promise<MergePreview<S, E>>;
+  /**
+   * Commits the net changes of a fork as one transaction, by a three-way merge of fields. A fork is merged once.
+   *
+   * @param fork an open fork of this store
+   * @param options see {@link MergeOptions}
+   * @returns the new batch, whose `meta.merges` is the lineage of the fork
+   * @throws (rejects) `Conflict` with the open `conflicts`, or if the fork is already merged; `SchemaIncompatible` if its
+   *   changes have other definitions; and the errors of `transact`
+   */
+  merge(
+    fork: { readonly origin: Position },
+    options?: MergeOptions<S, E> & { readonly dryRun?: false },
+  ): Promise<Appended<S, undefined, E> | Repeated<S, E>>;
 }

@@ -21,6 +21,7 @@ import type {
 import type { AsyncTransactMethod } from '../../features/async-transactions/async-types.js';
 import type { FirstState } from '../../features/past-states/past-types.js';
 import type { EraseMethod } from '../../features/erasure/erasure-types.js';
+import type { MergeMethod } from '../../features/merge/merge-types.js';
 import type { UndoMethod } from '../../features/undo/undo-types.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
 
@@ -61,7 +62,7 @@ export interface AnyStore<S extends Tables, E extends Events = NoEvents>
 
 /** A store in memory: transactions are synchronous. */
 export interface Store<S extends Tables, E extends Events = NoEvents>
-  extends AnyStore<S, E>, CoreStore<S, E>, UndoMethod<S, E, false>, SchemaMethods<S, E, 'memory'> {}
+  extends AnyStore<S, E>, CoreStore<S, E>, UndoMethod<S, E, false>, MergeMethod<S, E>, SchemaMethods<S, E, 'memory'> {}
 
 /** A store with a durable log, as `openStore` returns it: `transact` resolves once the batch is in the log. */
 export interface DurableStore<S extends Tables, E extends Events = NoEvents>
@@ -69,6 +70,7 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents>
     AnyStore<S, E>,
     TransactMethods<S, E, true>,
     UndoMethod<S, E, true>,
+    MergeMethod<S, E>,
     SchemaMethods<S, E, 'durable'>,
     NamedConsumerMethods,
     AsyncDisposable {

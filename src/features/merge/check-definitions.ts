@@ -1,0 +1,47 @@
+import { shapeToJson } from '../../codecs/shapes/shape-json.js';
+import { MemoirError, type ErrorFields } from '../../platform/errors.js';
+import { upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
+import type { EventParts } from '../events/events-feature.js';
+import type { ForkChanges } from './fork-changes.js';
+import type { ForkLink } from './fork-link.js';
+
+/** Refuses data that would mean something else under the parent's definitions. @throws `SchemaIncompatible` */
+export function checkDefinitions(
+  { parent, parts }: ForkLink<EventParts>,
+  { changes, events, sequences }: ForkChanges,
+): void {
+  for (const table of new Set(changes.map((change) => change.table)))
+    if (tableVersion(parent, table) !== tableVersion(parts, table))
+      throw refusal(`defines the table ${table} otherwise`, { table });
+  for (const event of new Set(events.map(({ type }) => type)))
+    if (eventVersion(parent, event) !== eventVersion(parts, event))
+      throw refusal(`defines the event ${event} otherwise`, { event });
+  // The parent would run the upgrade again, on the upgraded rows.
+  const prefix = upgradeSequence('');
+  for (const name of sequences.keys())
+    if (name.startsWith(prefix) && !parent.pending.sequences.has(name))
+      throw refusal(`has run the upgrade ${name.slice(prefix.length)}`);
+}
+
+function tableVersion({ engine, settings }: EventParts, name: string): string | undefined {
+  const definition = engine.tables.get(name)?.definition;
+  if (definition === undefined) return undefined;
+  const version = definition.history?.().version;
+  return JSON.stringify([
+    shapeToJson(definition.shape),
+    definition.primaryKey,
+    version,
+    settings.derivedTables.has(name),
+  ]);
+}
+
+function eventVersion({ settings }: EventParts, type: string): string | undefined {
+  const definition = settings.events.get(type);
+  return definition && JSON.stringify([shapeToJson(definition.shape), definition.migrations.length]);
+}
+
+function refusal(cause: string, fields: ErrorFields = {}): MemoirError {
+  const reason = `the fork ${cause}`;
+  const message = `${reason}, so it cannot be merged: open the parent with the same definitions, and fork again`;
+  return new MemoirError('SchemaIncompatible', message, { ...fields, reasons: [reason] });
+}

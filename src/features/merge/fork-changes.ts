@@ -1,0 +1,87 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { equalRows } from '../../codecs/values/unknown-fields.js';
+import type { AnyChange, AnyEvent } from '../../log/batch.js';
+import type { Abort } from '../../platform/abort.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { Pacer } from '../../platform/pacer.js';
+import type { Steps } from '../../platform/steps.js';
+import { diff } from '../../projections/tables/diff.js';
+import type { Engine } from '../../projections/tables/engine.js';
+import type { TableState } from '../../projections/tables/table-state.js';
+import { changeOf } from '../../txn/writes/row-change.js';
+import { SlicedRead } from '../past-states/sliced-read.js';
+import { isFiring } from '../timers/fire-timer.js';
+import type { ForkLink } from './fork-link.js';
+
+/** What a fork has done since its base. */
+export interface ForkChanges {
+  readonly changes: readonly AnyChange[];
+  readonly events: readonly ForkEvent[];
+  readonly sequences: ReadonlyMap<string, number>;
+}
+
+export interface ForkEvent extends AnyEvent {
+  /** The key of the timer that has emitted it, if any. */
+  readonly timerKey: unknown;
+}
+
+interface Reading {
+  /** The offset at which the fork began. */
+  readonly origin: number;
+  readonly withEvents: boolean;
+  readonly signal: Abort | undefined;
+}
+
+/** Reads a fork in time slices. @throws (rejects) `Conflict` if it is written to meanwhile */
+export async function readFork(link: ForkLink, { origin, withEvents, signal }: Reading): Promise<ForkChanges> {
+  const { retained, engine, metadata } = link.parts;
+  const { head } = retained;
+  const read = new SlicedRead(link.parts, signal);
+  const events = withEvents ? await read.run((pacer) => eventsAfterBase(link, head, pacer)) : [];
+  let changes: readonly AnyChange[];
+  if (link.base === origin && retained.memory.floor <= origin + 1) {
+    changes = await read.run((pacer) => diff(retained.reader(pacer), origin, head));
+  } else {
+    const base = await link.parentAt(link.base, signal);
+    changes = await read.run((pacer) => compareStates(base.parts.engine, engine, pacer)).finally(() => base.close());
+  }
+  link.check();
+  if (retained.head !== head)
+    throw new MemoirError('Conflict', 'the fork was written to while the merge read it: merge it again');
+  return { changes, events, sequences: new Map(metadata.sequences) };
+}
+
+function* eventsAfterBase({ parts, headAtBase }: ForkLink, head: number, pacer: Pacer): Steps<readonly ForkEvent[]> {
+  const reader = parts.retained.reader(pacer);
+  const events: ForkEvent[] = [];
+  for (let offset = headAtBase + 1; offset <= head; offset++) {
+    const batch = yield* reader.at(offset);
+    const timerKey = batch.changes.find((change) => isFiring(batch, change))?.key;
+    for (const event of batch.events) events.push({ ...event, timerKey });
+  }
+  return events;
+}
+
+function* compareStates(base: Engine, fork: Engine, pacer: Pacer): Steps<readonly AnyChange[]> {
+  const changes: AnyChange[] = [];
+  for (const [name, table] of fork.tables) {
+    const old = base.tables.get(name);
+    for (const row of rowsOf(table)) {
+      const before = old?.rowByKey(table.keyOf(row));
+      if (!equalRows(before, row)) changes.push(changeOf(table, before, row));
+      if (pacer.isDue()) yield pacer.pause();
+    }
+    for (const row of old === undefined ? [] : rowsOf(old)) {
+      if (table.rowByKey(table.keyOf(row)) === undefined) changes.push(changeOf(table, row, undefined));
+      if (pacer.isDue()) yield pacer.pause();
+    }
+  }
+  return changes;
+}
+
+function* rowsOf({ rows }: TableState): Generator<Row> {
+  for (let slot = 0; slot < rows.length; slot++) {
+    const row = rows.at(slot);
+    if (row !== undefined) yield row;
+  }
+}

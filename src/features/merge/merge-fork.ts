@@ -1,0 +1,133 @@
+import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { isPlainObject } from '../../codecs/values/plain-data.js';
+import type { Position } from '../../log/position.js';
+import type { Abort } from '../../platform/abort.js';
+import { checkOptions, MemoirError } from '../../platform/errors.js';
+import { SESSION_TABLES } from '../../protocol/session-table-names.js';
+import type { StoreWriter } from '../../store/store-writer.js';
+import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
+import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
+import type { EventParts } from '../events/events-feature.js';
+import { eventsOf } from '../events/transaction-events.js';
+import { checkDefinitions } from './check-definitions.js';
+import type { AnyResolve } from './conflicts.js';
+import type { MergeParts } from './expired-rows.js';
+import { readFork, type ForkChanges } from './fork-changes.js';
+import { FORK_LINK, type ForkLink } from './fork-link.js';
+import { renumberTimers, timersOfParent } from './fork-timers.js';
+import { checkTypes, commitMerge, previewMerge, type Merge } from './run-merge.js';
+
+type Parts = MergeParts & EventParts;
+
+interface AnyFork {
+  readonly origin: Position;
+  readonly [FORK_LINK]?: ForkLink<Parts>;
+}
+
+interface AnyMergeOptions {
+  readonly resolve?: AnyResolve;
+  readonly events?: boolean;
+  readonly timers?: boolean;
+  readonly dryRun?: boolean;
+  readonly meta?: unknown;
+  readonly id?: string;
+  readonly signal?: Abort;
+}
+
+/** The merges of one fork. Their transaction ids reveal one that is still pending, or whose outcome was unknown. */
+interface Attempts {
+  readonly ids: string[];
+  /** The batch that has merged the fork. Ids alone would not do: a store forgets them after a while. */
+  offset?: number;
+}
+
+const attemptsByFork = new WeakMap<AnyFork, Attempts>();
+
+/** Implements `merge`. */
+export async function mergeFork(
+  parts: Parts,
+  writer: StoreWriter,
+  fork: AnyFork,
+  options: AnyMergeOptions,
+): Promise<unknown> {
+  checkOptions('merge', options, ['resolve', 'events', 'timers', 'dryRun', 'meta', 'id', 'signal']);
+  const { resolve, events = false, timers = false, dryRun = false, meta = {}, signal } = options;
+  checkTypes('function', { resolve });
+  checkTypes('boolean', { events, timers, dryRun });
+  const link = linkOf(fork, parts);
+  const theirs = ofProgram(link, await readFork(link, { origin: fork.origin.offset, withEvents: events, signal }));
+  checkDefinitions(link, theirs);
+
+  const attempts = attemptsByFork.get(fork) ?? { ids: [] };
+  attemptsByFork.set(fork, attempts);
+  const { lineage } = link.parts.log;
+  const { id = `merge ${lineage} ${attempts.ids.length}` } = options;
+  const { changes, finish } = writesOf(theirs, timers);
+  const merge: Merge = {
+    refusal: 'the fork cannot be merged',
+    resolve,
+    changes(tx) {
+      checkMergeable(link, attempts);
+      return changes(tx);
+    },
+    finish,
+    options: { id, evenEmpty: true, meta: isPlainObject(meta) ? { ...meta, merges: lineage } : meta },
+  };
+  if (dryRun) return previewMerge(parts, merge);
+  // An id that is in use returns its batch, and merges nothing.
+  if (parts.pending.find(id) === undefined) attempts.ids.push(id);
+  const merged = (await commitMerge(parts, writer, merge)) as { readonly offset: number; readonly repeated?: true };
+  if (merged.repeated !== true) attempts.offset = merged.offset;
+  return merged;
+}
+
+function linkOf(fork: AnyFork | undefined, parent: Parts): ForkLink<Parts> {
+  const link = fork?.[FORK_LINK];
+  if (link?.parent !== parent)
+    throw new MemoirError('OptionInvalid', 'merge needs a fork that this store has made with `fork`');
+  link.check();
+  return link;
+}
+
+/** Runs in the transaction, since an erasure, a restore or another merge may have come first. */
+function checkMergeable(link: ForkLink<Parts>, attempts: Attempts): void {
+  link.check();
+  const { pending, erasures } = link.parent;
+  if (erasures.isRunning)
+    throw new MemoirError('Conflict', 'the fork cannot be merged while its parent erases values that it may have');
+  const offset = attempts.offset ?? attempts.ids.map((id) => pending.find(id)).find(Boolean)?.offset;
+  if (offset === undefined) return;
+  const message = `batch ${offset} has already merged this fork: make a new one for further changes`;
+  throw new MemoirError('Conflict', message, { reason: 'AlreadyMerged', offset });
+}
+
+/** Leaves out the tables that the parent maintains by itself. */
+function ofProgram({ parts: { settings } }: ForkLink<Parts>, theirs: ForkChanges): ForkChanges {
+  const changes = theirs.changes.filter(
+    ({ table }) => table === TIMERS_TABLE || !(settings.derivedTables.has(table) || SESSION_TABLES.has(table)),
+  );
+  return { ...theirs, changes };
+}
+
+function writesOf({ changes, events, sequences }: ForkChanges, withTimers: boolean): Pick<Merge, 'changes' | 'finish'> {
+  const rows = changes.filter(({ table }) => table !== TIMERS_TABLE);
+  const timers = changes.filter(({ table }) => table === TIMERS_TABLE);
+  let firedByParent: ReadonlySet<unknown>;
+  return {
+    changes(tx) {
+      firedByParent = timersOfParent(tx, timers, withTimers);
+      return withTimers ? [...rows, ...renumberTimers(tx, timers)] : rows;
+    },
+    finish(facade) {
+      const tx = PublicTransaction.openOf(facade);
+      raiseSequences(tx, sequences);
+      for (const { type, data, stream, timerKey } of events)
+        if (!firedByParent.has(timerKey)) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
+    },
+  };
+}
+
+function raiseSequences(tx: OpenTransaction, sequences: ReadonlyMap<string, number>): void {
+  for (const [name, last] of sequences)
+    if (!name.startsWith(RESERVED_PREFIX) && last > (tx.storedSequences.get(name) ?? 0)) tx.recordSequence(name, last);
+}
