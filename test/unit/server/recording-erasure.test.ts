@@ -41,7 +41,7 @@ async function afterErasure({ wire, user = { id: 'clerk' }, record = {}, later, 
   const open = (options?: object) =>
     openStore({
       tables,
-      log: sharedLog(() => Promise.resolve(medium.openErasable()), { writers: 'many' }),
+      log: sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'test', writers: 'many' }),
       ...options,
     });
   await using first = await open();

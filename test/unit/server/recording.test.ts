@@ -82,7 +82,10 @@ describe('the option record', () => {
   it('gives back any data from a log, with the entries of maps in their order', async () => {
     const medium = new BlockMedium();
     const openOne = () =>
-      openStore({ tables: servedTables, log: sharedLog(() => Promise.resolve(medium.open()), { writers: 'many' }) });
+      openStore({
+        tables: servedTables,
+        log: sharedLog(() => Promise.resolve(medium.open()), { name: 'test', writers: 'many' }),
+      });
     await using store = await openOne();
     await using other = await openOne();
     const input = '{"z":[{"y":{"$date":1},"x":{"$bigint":"2"}}],"__proto__":{"$bytes":"AQ"},"a":null}';
@@ -179,7 +182,10 @@ describe('a record that cannot be stored', () => {
   it('loses its input if the log has no room for it', async () => {
     await using store = await openStore({
       tables: servedTables,
-      log: sharedLog(() => Promise.resolve(new BlockMedium().open(undefined, 2 ** 15)), { writers: 'many' }),
+      log: sharedLog(() => Promise.resolve(new BlockMedium().open(undefined, 2 ** 15)), {
+        name: 'test',
+        writers: 'many',
+      }),
     });
     const pop = command(t.array(t.string), (_tx, texts) => texts.pop()!.length);
     const post = poster(serve(store, { commands: { pop }, authenticate, record: true }));
@@ -206,7 +212,7 @@ describe('a record', () => {
       tx.emit('Opened', { id: 'a' }, { stream: 'a' });
     });
     const visible = { access: { accounts: { read: true } }, meta: ['command', 'memoirRecord'] };
-    const handler = serve(store, { commands: { emit }, authenticate, record: true, ...visible } as never);
+    const handler = serve(store, { commands: { emit }, authenticate, record: true, ...visible });
     await poster(handler)({ id: '1', name: 'emit', input: 'private' });
     expect(recordedCommand(store.batch(1))?.input).toBe('private');
 

@@ -1,0 +1,22 @@
+import * as t from 'io-ts';
+import { openStore } from 'memoir';
+import { commandOn } from 'memoir/commands';
+import { fileLog } from 'memoir/log/file';
+import { serve, sessionTables } from 'memoir/server';
+import { expect, it } from 'vitest';
+
+import { memoir, scratch } from './support/memoir.js';
+
+it('memoir log shows a recorded command in a line of its own', async () => {
+  const dir = scratch();
+  await using store = await openStore({ tables: sessionTables(), log: fileLog({ dir }) });
+  const login = commandOn({})(t.strict({ mail: t.string, pin: t.number }), () => 0, { omit: ['pin'] });
+  const handler = serve(store, { commands: { login }, authenticate: () => ({ user: { id: 'ada' } }), record: true });
+  const body = JSON.stringify({ id: '1', name: 'login', input: { mail: 'a@example.org', pin: 1234 } });
+  const headers = { 'content-type': 'application/json' };
+  await handler(new Request('http://shop.test/commands', { method: 'POST', headers, body }));
+
+  const [head, record] = (await memoir('log', dir)).out.split('\n');
+  expect(head).toMatch(/actor ada {2}command login$/);
+  expect(record).toMatch(/user .*ada.* input .*a@example.org.* incomplete: omitted$/);
+});
