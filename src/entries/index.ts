@@ -117,9 +117,16 @@ export type {
 export { undoStacks, type UndoStacks } from '../features/undo/undo-stacks.js';
 export { checkCompatibility, describeSchema, type SchemaSource } from '../features/schema-changes/compatibility.js';
 export { createStore } from '../full-store/create-store.js';
-export type { AnyStore, DurableStore, Store, SyncStore } from '../full-store/types/writable-store.js';
+export type { AnyStore, DurableStore, Fork, ForkMethod, Store, SyncStore } from '../full-store/types/writable-store.js';
 export type { SharedStore, WriterInfo } from '../full-store/types/shared-store.js';
-export type { OpenOptions, RestoreOptions, Sampling, StoreOptions, SyncOptions } from '../full-store/types/options.js';
+export type {
+  ForkOptions,
+  OpenOptions,
+  RestoreOptions,
+  Sampling,
+  StoreOptions,
+  SyncOptions,
+} from '../full-store/types/options.js';
 export type {
   AsyncTransaction,
   AsyncTransactionTools,

@@ -25,6 +25,7 @@ const METHODS = [
   'steps',
   'firstWhere',
   'project',
+  'fork',
   'asOfAsync',
   'diffAsync',
   'stepsAsync',

@@ -13,6 +13,7 @@ import { WritableStore } from './writable-store.js';
 import type { DurableWriter } from './writers/durable-writer.js';
 import { SyncWriter } from './writers/sync-writer.js';
 import type { MemoryWriter } from './writers/memory-writer.js';
+import { openFork } from './forks/open-fork.js';
 
 /** Makes a store that commits to memory. */
 export function memoryStore<S extends Tables, E extends Events>(parts: FullParts, writer: MemoryWriter): Store<S, E> {
@@ -22,6 +23,7 @@ export function memoryStore<S extends Tables, E extends Events>(parts: FullParts
     parts,
     writer,
     effects,
+    openFork,
     project: (...given) => followStore(parts, writer, ...given),
   });
 }
@@ -35,7 +37,7 @@ export function durableStore(
   prepareForWrites(parts);
   const effects = startEffects(parts, writer);
   const project: LoggedStoreParts['project'] = (...given) => followStore(parts, writer, ...given);
-  const all = { parts, writer, consumers, effects, project };
+  const all = { parts, writer, consumers, effects, project, openFork };
   return writer instanceof SyncWriter
     ? new LoggedStore<Tables, Events, false>({ ...all, isSync: true })
     : new LoggedStore<Tables, Events, true>(all);
@@ -47,5 +49,5 @@ export function readOnlyStore<S extends Tables, E extends Events>(
   close: () => void | Promise<void>,
   older?: OlderBatches,
 ): StoreReader<S, E> {
-  return new StoreReader({ parts, close, project: (...given) => followStore(parts, older, ...given) });
+  return new StoreReader({ parts, close, openFork, project: (...given) => followStore(parts, older, ...given) });
 }

@@ -48,7 +48,7 @@ export type FullParts = {
 /** Creates the core of a store, and adds the features. Their order is that of their changes in a batch. */
 export function createFullParts(init: FullPartsInit): FullParts {
   const { settings, engine, log, metadata, pending = metadata } = init;
-  if (metadata.hash !== undefined) metadata.hash.log = log;
+  metadata.follow(log);
   const encodings = createEncodings(settings, engine, pending);
   const erasures = new Erasures<StoreErasure>(log);
   const coreInit: StorePartsInit = {

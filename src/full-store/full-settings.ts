@@ -59,6 +59,8 @@ export interface FullSettings
     EffectSettings,
     UpgradeSettings,
     ErasureSettings {
+  /** As they were given, for forks. */
+  readonly options: Omit<StoreOptions<Tables, Events>, 'snapshot'>;
   /** What a log outside the process retains: `window` for the batches in memory. Undefined if the log decides. */
   readonly retain?: Keep | 'window' | undefined;
   /** True if no transactions will run: the batches come from elsewhere. */
@@ -99,7 +101,8 @@ const OPTIONS = [
 export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isReadOnly = false): FullSettings {
   checkOptionNames(options, OPTIONS);
   const core = coreSettings(options);
-  const { snapshot, stateHash = false } = options;
+  const { snapshot, ...given } = options;
+  const { stateHash = false } = options;
   if (typeof stateHash !== 'boolean') throw invalid('stateHash', `must be true or false, got ${show(stateHash)}`);
   if (snapshot !== undefined && !(snapshot instanceof VerifiedSnapshotFile))
     throw invalid('snapshot', `must come from \`await readSnapshot(bytes)\`, got ${show(snapshot)}`);
@@ -112,6 +115,7 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
   return {
     ...core,
     ...defined,
+    options: given,
     definitions: withHistory(defined.definitions, own, releases),
     releases,
     isReadOnly,

@@ -7,22 +7,32 @@ import { Engine } from '../projections/tables/engine.js';
 import { MemoryCommitter } from '../txn/commit/committer.js';
 import { createFullParts, createLog, type FullParts } from './full-parts.js';
 import type { FullSettings } from './full-settings.js';
+import type { ReplacementState } from '../features/snapshots/read-state.js';
 
 /** Creates the parts of a store whose log is in memory, and loads its snapshot, if any. */
 export function createMemoryParts(settings: FullSettings, lineage = settings.lineage): FullParts {
-  const { definitions, snapshot, development, filterRows, idWindow, stateHash } = settings;
+  const { definitions, snapshot, development, filterRows, stateHash } = settings;
   settings.releases?.start(snapshot === undefined ? [] : [snapshot.schema]);
   const engine = new Engine(definitions, filterRows);
   const loaded =
     snapshot === undefined
       ? undefined
       : loadSnapshot(snapshot, engine, { today: currentSchema(settings), development, stateHash });
-  const log = createLog(lineage, { head: snapshot?.offset ?? 0, lastAt: loaded?.at ?? -Infinity });
-  const metadata = new StoredMetadata(idWindow, stateHash);
-  if (loaded !== undefined) {
+  if (loaded !== undefined)
     adoptProjections(loaded, settings, { written: snapshot!.schema, today: currentSchema(settings) });
-    metadata.reset(loaded);
-  }
+  return memoryPartsWith(settings, lineage, engine, loaded);
+}
+
+/** The same for a state that is in an engine already. @param loaded undefined if the store begins empty */
+export function memoryPartsWith(
+  settings: FullSettings,
+  lineage: string,
+  engine: Engine,
+  loaded: ReplacementState | undefined,
+): FullParts {
+  const log = createLog(lineage, { head: loaded?.head ?? 0, lastAt: loaded?.at ?? -Infinity });
+  const metadata = new StoredMetadata(settings.idWindow, settings.stateHash);
+  if (loaded !== undefined) metadata.reset(loaded);
   const parts = createFullParts({
     settings,
     engine,

@@ -11,7 +11,7 @@ import { readStateHash } from '../features/state-hashes/read-state-hash.js';
 import type { EventStream } from '../log/event-stream-types.js';
 import { OffsetWaiters } from '../log/streams/offset-waiters.js';
 import type { Abort } from '../platform/abort.js';
-import { checkOptions } from '../platform/errors.js';
+import { checkOptions, MemoirError } from '../platform/errors.js';
 import type { Change } from '../log/batch.js';
 import type { AnyHandler, Consumption } from '../features/consumers/consumer.js';
 import { offsetOf, type Position } from '../log/position.js';
@@ -31,12 +31,15 @@ import { stepsInSlices, stepsOf } from '../features/past-states/steps.js';
 import { statsOf, type StoreStats } from '../features/statistics/stats.js';
 import type { FullParts } from './full-parts.js';
 import type { ProjectedStore, ProjectOptions, ReadableStore } from './types/readable-store.js';
+import type { ForkOptions } from './types/options.js';
 
 export interface StoreReaderParts {
   /** Where the store reads from. */
   readonly parts: FullParts;
   /** Starts a projection that follows the store. */
   readonly project: (projection: unknown, options: ProjectOptions) => Promise<unknown>;
+  /** Absent if the store cannot be forked. */
+  readonly openFork?: (parent: FullParts, options: ForkOptions) => Promise<unknown>;
   readonly close: () => void | Promise<void>;
 }
 
@@ -52,13 +55,15 @@ const SETUP = Symbol.for('memoir.setup');
 export class StoreReader<S extends Tables, E extends Events> extends CoreReader<S, E> implements ReadableStore<S, E> {
   readonly #parts: FullParts;
   readonly #project: StoreReaderParts['project'];
+  readonly #openFork: StoreReaderParts['openFork'];
   readonly #close: StoreReaderParts['close'];
   #waiters: OffsetWaiters | undefined;
 
-  constructor({ parts, project, close }: StoreReaderParts) {
+  constructor({ parts, project, openFork, close }: StoreReaderParts) {
     super(parts);
     this.#parts = parts;
     this.#project = project;
+    this.#openFork = openFork;
     this.#close = close;
   }
 
@@ -166,6 +171,12 @@ export class StoreReader<S extends Tables, E extends Events> extends CoreReader<
     options: ProjectOptions = {},
   ): Promise<ProjectedStore<O & P>> {
     return this.#project(projection, options) as Promise<ProjectedStore<O & P>>;
+  }
+
+  /** The caller's interface computes the type of the fork from the options. */
+  async fork(options: ForkOptions = {}): Promise<never> {
+    if (this.#openFork !== undefined) return this.#openFork(this.#parts, options) as Promise<never>;
+    throw new MemoirError('OptionInvalid', 'a projection cannot be forked: fork the store that it follows');
   }
 
   stats(): StoreStats<S> {

@@ -67,8 +67,8 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   #expiryAlarm: Alarm | undefined;
   readonly #timers: TimerRunner;
 
-  constructor({ parts, writer, effects, project }: WritableStoreParts) {
-    super({ parts, project, close: () => writer.close() });
+  constructor({ parts, writer, effects, ...reading }: WritableStoreParts) {
+    super({ ...reading, parts, close: () => writer.close() });
     this.#parts = parts;
     this.#writer = writer;
     this.#effects = effects;

@@ -28,6 +28,16 @@ export class TablesWithUnknownFields {
     this.#names.add(table);
   }
 
+  addAll(other: TablesWithUnknownFields): void {
+    for (const table of other.#names) this.add(table);
+  }
+
+  copy(): TablesWithUnknownFields {
+    const copy = new TablesWithUnknownFields();
+    copy.addAll(this);
+    return copy;
+  }
+
   /** Adds the field to the schemas to write rows with. */
   addTo<T extends TableSchema>(tables: readonly T[]): readonly T[] {
     return tables.map((table) =>

@@ -2,6 +2,12 @@
 export class SkippedEvents {
   /** By stream and by the id of the type, its last position. */
   readonly #streams = new Map<string, Map<string, number>>();
+  readonly #inherited: SkippedEvents | undefined;
+
+  /** @param inherited those of another store, through which this one reads old batches */
+  constructor(inherited?: SkippedEvents) {
+    this.#inherited = inherited;
+  }
 
   add(stream: string, position: number, id: string): void {
     const types = this.#streams.get(stream) ?? new Map<string, number>();
@@ -10,7 +16,8 @@ export class SkippedEvents {
 
   /** The ids of the types that a stream has events of from a position on. */
   typesIn(stream: string, from: number): readonly string[] {
-    return [...(this.#streams.get(stream) ?? [])].filter(([, last]) => last >= from).map(([id]) => id);
+    const own = [...(this.#streams.get(stream) ?? [])].filter(([, last]) => last >= from).map(([id]) => id);
+    return [...own, ...(this.#inherited?.typesIn(stream, from) ?? [])];
   }
 
   /** Forgets streams that were erased or replaced. */

@@ -11,6 +11,8 @@ import { currentProjections, streamPrefixesIn } from '../../txn/metadata/reserve
 import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
 import { StateHashHistory } from '../state-hashes/state-hash-history.js';
 import { UnknownTables } from './unknown-tables.js';
+import { SequenceJumps } from './sequence-jumps.js';
+import type { Log } from '../../log/log.js';
 
 /** The metadata at one offset. */
 export interface MetadataContent {
@@ -40,6 +42,7 @@ export interface MetadataStart extends MetadataContent {
 export class StoredMetadata extends StoreMetadata {
   /** Undefined if state hashes are not kept. */
   readonly hash: StateHashHistory | undefined;
+  readonly jumps = new SequenceJumps();
   /** Generated ids that recovery found: the process that wrote them may not know the outcome. */
   #recovered = new RecentTransactionIds();
   readonly #forgotten: ((id: RememberedId) => void) | undefined;
@@ -70,9 +73,16 @@ export class StoredMetadata extends StoreMetadata {
     if (hash !== undefined) this.#forgotten = (id) => hash.replace('id', hashedId(id), undefined);
   }
 
+  /** Keeps what is known of past states for as long as a log has their batches. */
+  follow(log: Pick<Log, 'floor'>): void {
+    if (this.hash !== undefined) this.hash.log = log;
+    this.jumps.startAfter(this.head, log);
+  }
+
   /** Replaces everything. More ids may be given than are remembered here. */
   reset({ head, sequences, streams, ids, newest, rows, unknown }: MetadataStart): void {
     this.partial.clear();
+    this.jumps.startAfter(head);
     this.#unknown = unknown;
     this.#unknownCaptured = true;
     this.storedProjections = currentProjections(sequences);
@@ -126,7 +136,7 @@ export class StoredMetadata extends StoreMetadata {
    */
   override apply(batch: AnyBatch, head = batch.offset, hashed = batch): void {
     const { id, offset, at, hasGeneratedId, sequences, events } = batch;
-    if (sequences !== undefined) for (const [name, last] of Object.entries(sequences)) this.setSequence(name, last);
+    if (sequences !== undefined) this.#applySequences(sequences, offset);
     if (events !== NO_EVENTS) this.#applyEvents(events);
     if (id !== undefined && hasGeneratedId !== true && offset > head - this.idWindow) {
       const added = { id, offset, at };
@@ -173,6 +183,13 @@ export class StoredMetadata extends StoreMetadata {
   #useSettings(settings: Iterable<readonly [string, number]>): void {
     this.settings = new Map(settings);
     this.streamPrefixes = streamPrefixesIn(this.settings);
+  }
+
+  #applySequences(sequences: Readonly<Record<string, number>>, offset: number): void {
+    for (const [name, last] of Object.entries(sequences)) {
+      this.jumps.record(offset, name, this.lastValues.get(name), last);
+      this.setSequence(name, last);
+    }
   }
 
   #applyEvents(events: AnyBatch['events']): void {

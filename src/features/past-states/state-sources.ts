@@ -90,6 +90,6 @@ function decode({ schema, development }: StateSourceParts, from: Checkpoint, to:
   return paced(LoadedState.load(from, to, options), pacer);
 }
 
-function* paced(steps: Iterable<unknown>, pacer: Pacer): Steps<void> {
+export function* paced(steps: Iterable<unknown>, pacer: Pacer): Steps<void> {
   for (const _ of steps) if (pacer.isDue()) yield pacer.pause();
 }

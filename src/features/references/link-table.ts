@@ -123,6 +123,11 @@ export class TableLinker {
     this.#projections = projections;
   }
 
+  /** Including those that were added at run time. */
+  get tables(): Tables {
+    return Object.fromEntries(this.#tables);
+  }
+
   /** Adds the references of a table that the store begins with. Returns it with the indexes that they need. */
   define(name: string, definition: TableDefinition): TableDefinition {
     const linked = linkTable(name, definition, { tables: this.#tables, projections: this.#projections });

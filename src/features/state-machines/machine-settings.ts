@@ -8,8 +8,8 @@ import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import type { HaltCommand } from '../events/stream-state/local-stream.js';
 
-/** The key of an option that only `memoir/fsm` passes. Its value is `MachineSettings`. */
-const MACHINE = Symbol.for('memoir.machine');
+/** The key of an option that only `memoir/fsm` and its forks pass. Its value is `MachineSettings`. */
+export const MACHINE = Symbol.for('memoir.machine');
 
 /** What a state machine tells its store. */
 export interface MachineSettings {

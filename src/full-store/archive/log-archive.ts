@@ -29,7 +29,7 @@ import { rowKey, streamKey, UNMIGRATED_KEY } from './index-keys.js';
 import { IndexedStream } from './indexed-stream.js';
 import { firstWithin } from './retention-limit.js';
 import { ScannedStreams } from './scanned-streams.js';
-import { storedSource, type StoredBatches, type StoredCursor } from './stored-reader.js';
+import { readUpTo, storedSource, type StoredBatches, type StoredCursor } from './stored-reader.js';
 
 /** Up to this many batches in memory are read one by one, which needs no database. */
 const SCANNED_BATCHES_MAX = 2 ** 12;
@@ -187,12 +187,7 @@ export class LogArchive implements Archive, StoredBatches {
 
   /** The batches from the first one to `last`; undefined if the log no longer has them all. */
   readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
-    return this.log.floor > 1 ? undefined : this.#readUpTo(last);
-  }
-
-  async *#readUpTo(last: number): AsyncGenerator<AnyBatch, void, undefined> {
-    const cursor = this.cursor();
-    for (let offset = 1; offset <= last; offset++) yield cursor.find(offset) ?? (await cursor.load(offset));
+    return this.log.floor > 1 ? undefined : readUpTo(this.cursor(), last);
   }
 
   *batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo> {

@@ -27,6 +27,11 @@ export interface StoredCursor {
   load(offset: number): Promise<AnyBatch>;
 }
 
+/** Reads the batches from the first one to `last`. */
+export async function* readUpTo(cursor: StoredCursor, last: number): AsyncGenerator<AnyBatch, void, undefined> {
+  for (let offset = 1; offset <= last; offset++) yield cursor.find(offset) ?? (await cursor.load(offset));
+}
+
 interface StoredReaderParts {
   readonly log: Log;
   readonly feed: Feed;

@@ -12,7 +12,6 @@ import { replaceState, SnapshotRestore } from '../restore.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import { resolveStoreOptions } from '../full-settings.js';
 import { applyToReplica } from '../../features/erasure/storage/erase-from-memory.js';
-import type { ReadableStore } from '../types/readable-store.js';
 import { BatchApplier } from './batch-applier.js';
 import type { RestoreOptions } from '../types/options.js';
 import { checkReceivedBatch } from './check-received-batch.js';
@@ -62,7 +61,7 @@ interface Source {
 }
 
 class AppliedReplica<S extends Tables, E extends Events> implements Replica<S, E> {
-  readonly store: ReadableStore<S, E>;
+  readonly store: Replica<S, E>['store'];
   readonly #parts: FullParts;
   readonly #restores = new SerialQueue();
   readonly #applier: BatchApplier;

@@ -32,6 +32,7 @@ import { SharedWriter } from './shared-writer.js';
 import { WriterElection } from './writer-election.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { batchFormatFor } from '../../features/encoding/encoding-feature.js';
+import { openFork } from '../forks/open-fork.js';
 
 /** Attempts to read a log from which the writer removes entries meanwhile. */
 const ATTEMPTS = 10;
@@ -99,7 +100,7 @@ export async function openSharedStore(
     void consumers?.run();
     const effects = startSharedEffects(parts, shared, { log, plan, election });
     const project: SharedStoreParts['project'] = (...given) => followStore(parts, shared, ...given);
-    return new SharedLogStore({ parts, writer: shared, election, consumers, effects, project });
+    return new SharedLogStore({ parts, writer: shared, election, consumers, effects, openFork, project });
   } catch (error) {
     keeper?.end();
     // The caller gets the first error.

@@ -14,6 +14,8 @@ import type { Effects } from '../../features/effects/effect-types.js';
 import type { CoreOptions } from '../../store/store-options.js';
 import type { Upgrade } from '../../features/upgrades/upgrade.js';
 import type { TimerOptions } from '../../features/timers/timer-types.js';
+import type { Position } from '../../log/position.js';
+import type { Abort } from '../../platform/abort.js';
 
 /** Options of `createStore`. */
 export interface StoreOptions<S extends Tables, E extends Events = NoEvents> extends CoreOptions<S>, TimerOptions {
@@ -161,4 +163,17 @@ export interface RestoreOptions extends ReadSnapshotOptions {
    * refused with `ProjectionStale`. Only for stores in memory.
    */
   readonly projections?: 'build';
+}
+
+/** Options of `fork`. Those of `createStore` default to the parent's. */
+export interface ForkOptions extends Pick<StoreOptions<Tables>, 'history' | 'stateHash' | 'onError'> {
+  /** The moment from which the fork goes on: the state after a batch, or at a time. Default: now. */
+  readonly at?: number | Date | Position;
+  /** Aborts the making of the fork. */
+  readonly signal?: Abort;
+  /**
+   * How many of its own batches the fork retains. When it drops the first, it also loses the history before it.
+   * Default: `'all'` if the parent has that, or has streams and retains its whole log; otherwise as in `createStore`.
+   */
+  readonly keep?: Keep;
 }

@@ -7,7 +7,7 @@ import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapsho
 import type { View } from '../../projections/views/view-types.js';
 import type { StoreEffects } from '../../features/effects/control-types.js';
 import type { CoreStore, TransactMethods, WriteMethods } from '../../store/store-types.js';
-import type { RestoreOptions } from './options.js';
+import type { ForkOptions, RestoreOptions, StoreOptions } from './options.js';
 import type { ReadableStore } from './readable-store.js';
 import type { Rebuilding } from '../../features/derived-tables/rebuild-types.js';
 import type { AddIndexOptions } from '../../features/schema-changes/schema-changes.js';
@@ -24,10 +24,18 @@ import type { EraseMethod } from '../../features/erasure/erasure-types.js';
 import type { MergeMethod } from '../../features/merge/merge-types.js';
 import type { UndoMethod } from '../../features/undo/undo-types.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
+import type { Projection, TablesOf } from '../../features/derived-tables/definition/projection-types.js';
+import type { LogPlan } from '../../log/byte-log.js';
 
 /** The methods that all writable stores share. */
 export interface AnyStore<S extends Tables, E extends Events = NoEvents>
-  extends ReadableStore<S, E>, WriteMethods<S, E>, AsyncTransactMethod<S, E>, Rebuilding, EraseMethod<S> {
+  extends
+    ReadableStore<S, E>,
+    WriteMethods<S, E>,
+    AsyncTransactMethod<S, E>,
+    Rebuilding,
+    ForkMethod<S, E>,
+    EraseMethod<S> {
   /** Lists and controls the deliveries of the store's effects. Throws `OptionInvalid` if the store has no effects. */
   readonly effects: StoreEffects;
   /**
@@ -131,6 +139,48 @@ export interface SyncStore<S extends Tables, E extends Events = NoEvents>
   /** Ends change streams, live queries and `waitFor`, and unlocks the log. All batches are already in the log. */
   // oxlint-disable-next-line typescript/no-misused-promises -- nothing is lost if the caller does not wait
   close(): Promise<void>;
+}
+
+/** The method of the stores that can be forked. */
+export interface ForkMethod<S extends Tables, E extends Events = NoEvents> {
+  /**
+   * Makes a fork with other definitions, to rehearse a release. Rows are converted, upgrades run and projections are
+   * rebuilt, as when a store is opened.
+   *
+   * @throws (rejects) also `DefinitionInvalid`, `SchemaIncompatible`, and errors for rows that do not fit
+   */
+  fork<const T extends Tables, F extends Events = NoEvents, const P extends readonly Projection[] = readonly []>(
+    options: ForkOptions & Omit<StoreOptions<T, F>, 'snapshot' | 'lineage' | 'clock'> & { readonly projections?: P },
+  ): Promise<Fork<T & TablesOf<P>, F>>;
+  /**
+   * Makes a store in memory that goes on from a retained moment of this one, and has no effect on it. Close the fork
+   * when you are done. It also closes when this store erases values, is restored, or closes.
+   *
+   * @throws (rejects) `OffsetCompacted`, `OffsetInFuture`, `OffsetInvalid`, `LineageChanged`, `WaitAborted`,
+   *   `StoreClosed`
+   */
+  fork(options?: ForkOptions): Promise<Fork<S, E>>;
+}
+
+/**
+ * A store in memory whose history up to `origin` is that of its parent. It delivers no effects, and its clock stands
+ * still until you advance it. Once it is closed, it cannot be read.
+ */
+export interface Fork<S extends Tables, E extends Events = NoEvents> extends Store<S, E> {
+  /** The position in the parent from which the fork goes on. */
+  readonly origin: Position;
+  /**
+   * Moves the fork's clock forward. Each timer on the way fires at its own time, and rows expire.
+   *
+   * @throws (rejects) `OptionInvalid` for a time before that of the fork; `StoreClosed`
+   */
+  advanceTo(time: number | Date): Promise<FiredTimers>;
+  /**
+   * Writes the fork with its history to an empty log, such as `fileLog({ dir })`, for `openStore`.
+   *
+   * @throws (rejects) `LogNotEmpty`, `LogLocked`, `StoreClosed`
+   */
+  save(log: LogPlan): Promise<void>;
 }
 
 /** The kinds of writable stores. */

@@ -21,8 +21,8 @@ export class BatchTimes {
   readonly #corrected = new Map<number, number>();
   /** The present, as of the last reading of the steady clock. */
   #present = -Infinity;
-  /** True if the clock was ahead from the first batch on: then it is a simulation, and right. */
-  #isSimulated: boolean | undefined;
+  /** True if the clock is a simulation, and so right. Default: whether it was ahead from the first batch on. */
+  isSimulated: boolean | undefined;
 
   constructor(log: Log, clocks: BatchClocks) {
     this.#log = log;
@@ -33,8 +33,8 @@ export class BatchTimes {
   recordNewest(): void {
     const { head, lastAt } = this.#log;
     const isAhead = this.#isAhead(lastAt);
-    this.#isSimulated ??= isAhead && this.#isAhead(this.#clocks.clock());
-    if (isAhead && !this.#isSimulated) this.#corrected.set(head, this.#present);
+    this.isSimulated ??= isAhead && this.#isAhead(this.#clocks.clock());
+    if (isAhead && !this.isSimulated) this.#corrected.set(head, this.#present);
   }
 
   /** When a batch was made, if it is dated ahead. */

@@ -68,7 +68,7 @@ export class ViewFactory implements Listener {
 
   *asOf(point: number | Date | Position, label: string, pacer: Pacer): Steps<ViewFacade> {
     const { retained, retention } = this.#parts;
-    const offset = point instanceof Date ? yield* this.#offsetAt(point, pacer) : offsetOf(retained, point);
+    const offset = point instanceof Date ? yield* this.offsetAt(point, pacer) : offsetOf(retained, point);
     retained.checkState(offset, pacer);
     const isInMemory = offset >= retention.oldestInMemory;
     return this.on(isInMemory ? retention.pinState(offset, label) : yield* this.olderState!(offset, pacer));
@@ -156,7 +156,7 @@ export class ViewFactory implements Listener {
   }
 
   /** @throws `OffsetInvalid`, `OffsetCompacted` */
-  *#offsetAt(date: Date, pacer: Pacer): Steps<number> {
+  *offsetAt(date: Date, pacer: Pacer): Steps<number> {
     const { retained, retention } = this.#parts;
     const time = date.getTime();
     if (Number.isNaN(time)) throw new MemoirError('OffsetInvalid', 'asOf got an invalid Date');

@@ -1,0 +1,50 @@
+import type { Log } from '../../log/log.js';
+import { getOrInsert } from '../../platform/maps.js';
+
+/** So many batches with jumps are recorded between two trims. */
+const TRIM_EVERY = 1024;
+
+/**
+ * Tells the value that a sequence had before a batch, which has only the new one. Most batches add one, so only the
+ * others are recorded, for as long as they are in memory.
+ */
+export class SequenceJumps {
+  /** Nothing is recorded before there is a log. */
+  #log: Pick<Log, 'floor'> | undefined;
+  #start = Infinity;
+  #trimAt = TRIM_EVERY;
+  /** By offset, ascending, and by sequence. */
+  readonly #before = new Map<number, Map<string, number | undefined>>();
+
+  /** Records the batches after an offset. */
+  startAfter(offset: number, log = this.#log): void {
+    this.#log = log;
+    this.#start = offset;
+    this.#before.clear();
+  }
+
+  record(offset: number, name: string, before: number | undefined, after: number): void {
+    if (this.#log === undefined || before === previous(after)) return;
+    getOrInsert(this.#before, offset, () => new Map()).set(name, before);
+    if (this.#before.size < this.#trimAt) return;
+    for (const old of this.#before.keys()) {
+      if (this.covers(old)) break;
+      this.#before.delete(old);
+    }
+    this.#trimAt = this.#before.size + TRIM_EVERY;
+  }
+
+  covers(offset: number): boolean {
+    return offset > this.#start && offset >= (this.#log?.floor ?? Infinity);
+  }
+
+  /** Undefined if the batch began the sequence. For a batch that is not covered, the highest value of a counter. */
+  before(offset: number, name: string, after: number): number | undefined {
+    const jumps = this.#before.get(offset);
+    return jumps?.has(name) === true ? jumps.get(name) : previous(after);
+  }
+}
+
+function previous(value: number): number | undefined {
+  return value === 1 ? undefined : value - 1;
+}

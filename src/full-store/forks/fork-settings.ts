@@ -1,0 +1,72 @@
+import type { Events } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import { SkippedEvents } from '../../features/encoding/skipped-events.js';
+import { MACHINE, type MachineSettings } from '../../features/state-machines/machine-settings.js';
+import { lineageOfCopy } from '../../log/lineage.js';
+import { DEFAULT_KEEP } from '../../log/retention-options.js';
+import { invalidDefinition as invalid, MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
+import type { FullParts } from '../full-parts.js';
+import { resolveStoreOptions, type FullSettings } from '../full-settings.js';
+import type { StoreOptions } from '../types/options.js';
+
+export type GivenOptions = Partial<StoreOptions<Tables, Events>>;
+
+/** The options that belong to `tables`: a fork has either all of its parent's, or none. */
+const DEFINITIONS = ['events', 'projections', 'effects', 'migrate', 'upgrades', 'drop'] as const;
+
+/** The settings of a fork: those of its parent, except for the given ones. @throws `DefinitionInvalid` */
+export function forkSettings(parent: FullParts, given: GivenOptions, clock: () => number): FullSettings {
+  const { settings, engine, projector, log } = parent;
+  checkGiven(given);
+  const own = resolveStoreOptions({
+    ...inheritedOptions(settings, given.tables !== undefined),
+    lineage: lineageOfCopy(platform.lineage()),
+    keep: keepsAll(parent) ? 'all' : DEFAULT_KEEP,
+    ...Object.fromEntries(Object.entries<unknown>(given).filter(([, value]) => value !== undefined)),
+    clock,
+    clockJumpMax: Infinity,
+    expiry: 'transactions',
+    timers: 'manual',
+    ...(settings.machine && { [MACHINE]: detachedMachine(settings.machine) }),
+  });
+  const skippedEvents = new SkippedEvents(settings.skippedEvents);
+  if (given.tables !== undefined) return { ...own, skippedEvents };
+  // Indexes and projections may have changed since the parent was opened.
+  const definitions = settings.isReadOnly ? own.definitions : definitionsOf(engine);
+  const projections = projector?.definitionsAt(log.head) ?? [];
+  const releases = settings.releases?.fork();
+  releases?.adopt(settings.releases!);
+  return { ...own, skippedEvents, definitions, projections, releases };
+}
+
+/** Transactions that can read whole streams in the parent must be able to in the fork. */
+function keepsAll({ settings, metadata, retained }: FullParts): boolean {
+  return settings.keep === 'all' || (metadata.streams.size > 0 && retained.archive?.retainsAll() === true);
+}
+
+function checkGiven(given: GivenOptions): void {
+  for (const name of ['snapshot', 'lineage', 'clock'] as const)
+    if (given[name] !== undefined) throw invalid(name, 'is not an option of a fork: leave it out');
+  if (given.tables !== undefined) return;
+  for (const name of [...DEFINITIONS, 'streamsAsState', 'limits'] as const)
+    if (given[name] !== undefined) throw invalid(name, 'needs `tables`: give a fork all its definitions, or none');
+}
+
+function inheritedOptions({ options, linker, machine }: FullSettings, hasDefinitions: boolean) {
+  const inherited = { ...options, tables: linker.tables };
+  if (hasDefinitions) for (const name of DEFINITIONS) delete inherited[name];
+  if (machine !== undefined) inherited.drop ??= 'all';
+  return inherited;
+}
+
+/** What would halt a state machine only fails a transaction of its fork. */
+function detachedMachine({ lineage }: MachineSettings): MachineSettings {
+  return {
+    lineage,
+    attach: () => undefined,
+    halt: (problem, advice, cause) =>
+      new MemoirError('EntryInvalid', `the transaction ${problem}. ${advice}`, { reason: 'NodeLocal', cause }),
+  };
+}

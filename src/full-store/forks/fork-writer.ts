@@ -1,0 +1,57 @@
+import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
+import { Engine } from '../../projections/tables/engine.js';
+import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { FullParts } from '../full-parts.js';
+import { replaceState } from '../restore.js';
+import { MemoryWriter } from '../writers/memory-writer.js';
+import type { ForkLifetime } from './fork-lifetime.js';
+import type { ParentArchive } from './parent-archive.js';
+
+/** Commits to a fork. Closing it discards the data, since no erasure would reach them afterwards. */
+export class ForkWriter extends MemoryWriter {
+  readonly #parts: FullParts;
+  readonly #archive: ParentArchive;
+  readonly #lifetime: ForkLifetime;
+
+  constructor(parts: FullParts, archive: ParentArchive, lifetime: ForkLifetime) {
+    super(parts);
+    this.#parts = parts;
+    this.#archive = archive;
+    this.#lifetime = lifetime;
+    lifetime.onEnd = () => {
+      parts.views.tableCheck = () => () => lifetime.check();
+      parts.views.reset();
+      parts.streams.stop();
+      // A transaction or a subscriber of the fork may be what closes it.
+      if (parts.transactions.isRunning || parts.feed.draining) void Promise.resolve().then(() => this.#discard());
+      else this.#discard();
+    };
+  }
+
+  override checkWritable(): void {
+    this.#lifetime.check();
+  }
+
+  override transactOnce(body: AnyBody, options: AnyTransactOptions): unknown {
+    this.#lifetime.check();
+    return super.transactOnce(body, options);
+  }
+
+  override readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
+    return this.#archive.readOlder(last);
+  }
+
+  override close(): void {
+    this.#lifetime.close();
+  }
+
+  #discard(): void {
+    const { engine, log, views } = this.#parts;
+    super.close();
+    const empty = { ...new StoredMetadata(0).capture(), engine: new Engine(definitionsOf(engine)) };
+    replaceState(this.#parts, { ...empty, head: log.head, at: log.lastAt }, log.lineage, true);
+    views.reset();
+  }
+}
