@@ -11,7 +11,7 @@ import { missingStateError, readIntactSnapshot, usableSnapshots } from './verify
 export interface FrozenLog {
   readonly log: ReadableLog & { readonly erasure: number };
   readonly positions: readonly ConsumerPosition[];
-  /** True if consumers continue from their positions in the copy. By default, they are told that the log has changed. */
+  /** True if consumers continue from their positions in the copy. Otherwise, these become invalid. */
   readonly movesConsumers?: boolean;
 }
 

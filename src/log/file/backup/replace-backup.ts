@@ -1,7 +1,7 @@
 // All files of a backup are replaced in three steps, so that there is a whole copy at every moment:
 // 1. The new copy is written to `backup-next.tmp` within the folder, and verified.
 // 2. It is renamed to `backup-next`. This step decides: as long as that folder exists, a restore reads from it.
-// 3. The old files are removed, the new ones are linked into their place, and `backup-next` is renamed back and removed.
+// 3. The old files are removed, the new ones are linked into place, and `backup-next` is renamed back and removed.
 import { writeAtomically } from '../files/atomic-write.js';
 import {
   BACKUP_RECORD,
