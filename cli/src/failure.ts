@@ -10,6 +10,8 @@ export const EXIT = {
   locked: 5,
   refused: 6,
   unsafe: 7,
+  different: 8,
+  untested: 9,
   interrupted: 130,
 } as const;
 
@@ -22,6 +24,8 @@ export const EXIT_CODES = `Exit codes:
   5  another process has the log open for writing
   6  rows were refused, or have changed since the batch that undo should restore
   7  going back from a release, or running it beside the one before, is not safe
+  8  a replay has found differences
+  9  a replay has found no command to run
   130  interrupted`;
 
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT];

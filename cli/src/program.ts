@@ -11,6 +11,7 @@ import { lockCommand } from './subcommands/lock.js';
 import { logCommand } from './subcommands/log.js';
 import { planCommand } from './subcommands/plan.js';
 import { repairCommand } from './subcommands/repair.js';
+import { replayCommand } from './subcommands/replay.js';
 import { rowsCommand } from './subcommands/rows.js';
 import { sqlCommand } from './subcommands/sql.js';
 import { studioCommand } from './subcommands/studio.js';
@@ -32,6 +33,7 @@ const COMMANDS = [
   importCommand,
   undoCommand,
   planCommand,
+  replayCommand,
   verifyCommand,
   repairCommand,
   compactCommand,

@@ -13,8 +13,10 @@ import {
   type Upgrade,
 } from 'memoir';
 import { avro } from 'memoir/avro';
+import type { Commands } from 'memoir/commands';
 import * as files from 'memoir/log/file';
 import type * as postgres from 'memoir/log/postgres';
+import type * as replay from 'memoir/replay';
 
 import { EXIT, Failure } from '../failure.js';
 import { resemblesAddress } from '../postgres/connection-url.js';
@@ -26,6 +28,7 @@ export interface Library {
   readonly avro: typeof avro;
   /** Rejects if `pg` is not installed. */
   loadPostgres(): Promise<typeof postgres>;
+  loadReplay(): Promise<typeof replay>;
 }
 
 /** What `openStore` needs to read a log. */
@@ -46,7 +49,13 @@ export interface WriteDefinitions extends Definitions {
   readonly timers?: 'manual';
 }
 
-export const OWN_LIBRARY: Library = { memoir, files, avro, loadPostgres: () => import('memoir/log/postgres') };
+export const OWN_LIBRARY: Library = {
+  memoir,
+  files,
+  avro,
+  loadPostgres: () => import('memoir/log/postgres'),
+  loadReplay: () => import('memoir/replay'),
+};
 
 const NAMES = ['tables', 'events', 'projections', 'migrate'] as const;
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
@@ -59,6 +68,7 @@ export interface Program {
   readonly definitions: Definitions;
   readonly toWrite: WriteDefinitions;
   readonly toPlan: WriteDefinitions;
+  readonly commands?: Commands<Tables, Events>;
 }
 
 export async function loadDefinitions(path: string): Promise<Program> {
@@ -88,7 +98,7 @@ export async function loadDefinitions(path: string): Promise<Program> {
     ...pick(NAMES_TO_WRITE),
     ...(!isBefore04(library) && { timers: 'manual' as const }),
   };
-  return { library, definitions, toWrite, toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) } };
+  return { library, definitions, toWrite, toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) }, ...pick(['commands']) };
 }
 
 /** True for a copy of memoir from before version 0.4, which has neither releases nor timers. */
@@ -109,6 +119,7 @@ async function libraryFor(file: string): Promise<Library> {
     files: await importFile<typeof files>(paths[1]),
     avro: (await importFile<Pick<Library, 'avro'>>(require.resolve('memoir/avro'))).avro,
     loadPostgres: () => importFile(require.resolve('memoir/log/postgres')),
+    loadReplay: () => importFile(require.resolve('memoir/replay')),
   };
 }
 

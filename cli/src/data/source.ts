@@ -18,7 +18,7 @@ import { ReadProgress } from '../output/read-progress.js';
 import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
 import { storedSchema } from './stored-schema.js';
 import { printable, type Terminal } from '../output/terminal.js';
-import { timeOf } from '../options/time.js';
+import { startOfDay, timeOf } from '../options/time.js';
 
 export type AnyBatch = Batch<Tables, Events>;
 
@@ -97,7 +97,7 @@ export class Source {
 
   /** Calls `use` with the state after a batch; by default, after the newest. */
   async view<A>(at: number | undefined, use: (view: object) => Promise<A>): Promise<A> {
-    return this.#reading(async (store) => use(at === undefined ? store.now() : await store.asOfAsync(at)));
+    return this.reading(async (store) => use(at === undefined ? store.now() : await store.asOfAsync(at)));
   }
 
   /** Calls `use` with the rows of a table after a batch; by default, after the newest. */
@@ -111,7 +111,7 @@ export class Source {
 
   /** All changes of a row, oldest first. */
   async history(table: string, key: unknown): Promise<readonly RowChange<Row>[]> {
-    return this.#reading(async (store) => (await store.historyAsync(table, key as never)) as readonly RowChange<Row>[]);
+    return this.reading(async (store) => (await store.historyAsync(table, key as never)) as readonly RowChange<Row>[]);
   }
 
   /**
@@ -136,7 +136,8 @@ export class Source {
     }
   }
 
-  async #reading<A>(read: (store: FollowingStore<Tables>) => A | Promise<A>): Promise<A> {
+  /** Calls `read` with a read-only store, and closes that afterwards. */
+  async reading<A>(read: (store: FollowingStore<Tables>) => A | Promise<A>): Promise<A> {
     const log = await this.#log(true);
     // On a shared log, a store first loads all batches that it keeps in memory, which one answer does not need.
     const store = await this.#openStore('join' in log ? { log, keep: { batches: 1 }, retain: 'all' } : { log });
@@ -187,7 +188,7 @@ function derivedTables(summary: Contents, known: readonly TableSchema[]): readon
 }
 
 export function parseTime(text: string): number {
-  const time = timeOf(text);
+  const time = startOfDay(text) ?? timeOf(text);
   if (!Number.isNaN(time)) return time;
   throw new Failure(EXIT.usage, `${text} is neither an offset nor a time: write 42, or 2026-03-01T10:30`);
 }

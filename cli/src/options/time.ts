@@ -3,3 +3,9 @@ export function timeOf(text: string): number {
   const hasZone = /(Z|[+-]\d\d:?\d\d)$/i.test(text) || !/\d\d:\d\d/.test(text);
   return /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text.replace(' ', 'T') + (hasZone ? '' : 'Z')) : NaN;
 }
+
+/** When `today` or `yesterday` began in UTC; undefined for other text. */
+export function startOfDay(text: string): number | undefined {
+  const daysAgo = ['today', 'yesterday'].indexOf(text);
+  return daysAgo < 0 ? undefined : new Date().setUTCHours(-24 * daysAgo, 0, 0, 0);
+}

@@ -2,7 +2,7 @@ import { formatBytes } from './byte-size.js';
 import type { Terminal } from './terminal.js';
 
 /** Work that takes less time than this, in ms, shows no progress, and between two lines passes as much. */
-const INTERVAL_MS = 200;
+export const PROGRESS_INTERVAL_MS = 200;
 
 /** Shows how much of a log has been read. */
 export class ReadProgress {
@@ -23,7 +23,7 @@ export class ReadProgress {
   readonly bytes = (count: number): void => {
     this.#done += count;
     const now = performance.now();
-    if (now - this.#shownAt < INTERVAL_MS) return;
+    if (now - this.#shownAt < PROGRESS_INTERVAL_MS) return;
     this.#shownAt = now;
     // Some work reads files twice.
     const share = this.#done < this.#total ? ` of ${formatBytes(this.#total)}` : '';

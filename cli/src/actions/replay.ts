@@ -1,0 +1,73 @@
+import { messageOf, type Events, type FollowingStore, type Tables } from 'memoir';
+import type { ReplayProgress, ReplayReport } from 'memoir/replay';
+
+import { isBefore04, loadDefinitions, type Program } from '../data/definitions.js';
+import { parseTime, Source, type SourceOptions } from '../data/source.js';
+import { EXIT, Failure } from '../failure.js';
+import { encodePlain } from '../output/json-values.js';
+import { PROGRESS_INTERVAL_MS } from '../output/read-progress.js';
+import { countsText, replayText } from '../output/replay-text.js';
+import { printable, type Terminal } from '../output/terminal.js';
+
+interface Options extends SourceOptions {
+  readonly definitions: string;
+  readonly from?: string;
+  readonly to?: string;
+  readonly ignore?: readonly string[];
+  readonly limit: number;
+  readonly json?: boolean;
+}
+
+export async function runReplay(terminal: Terminal, data: string, options: Options): Promise<void> {
+  const { definitions, from, to, ignore = [], limit: listMax, json = false } = options;
+  const program = await loadDefinitions(definitions);
+  const { library, commands } = program;
+  if (isBefore04(library))
+    throw new Failure(EXIT.usage, `${definitions} uses an older version of memoir, which cannot replay: update it`);
+  if (commands === undefined)
+    throw new Failure(EXIT.usage, `${definitions} exports no "commands": export what the program passes to serve`);
+  const { replay } = await library.loadReplay();
+  const source = await Source.open(terminal, data, options);
+  const start = from === undefined ? undefined : await offsetBefore(source, from);
+  const end = to === undefined ? undefined : await source.offsetAt(to);
+  if ((end ?? Infinity) < (start ?? 0)) throw new Failure(EXIT.usage, `--to ${to} is before --from ${from}`);
+
+  const report = await source.reading(async (store) => {
+    const onto = await forkOf(terminal, store, program, start ?? store.retainedFrom - 1);
+    const onProgress = progressLine(terminal);
+    return replay(store, { onto, commands, to: end ?? store.head, ignore, listMax, onProgress });
+  });
+  await terminal.write(json ? `${JSON.stringify(encodePlain(report))}\n` : replayText(terminal, report));
+  checkVerdict(report);
+}
+
+/** The offset before the first batch of a range that begins at a point. */
+async function offsetBefore(source: Source, point: string): Promise<number> {
+  if (/^\d+$/.test(point)) return Math.max(0, Number(point) - 1);
+  return source.offsetAt(new Date(parseTime(point) - 1).toISOString());
+}
+
+/** The fork is closed with the store. */
+function forkOf(terminal: Terminal, store: FollowingStore<Tables>, { toPlan }: Program, at: number) {
+  const { timers: _, ...definitions } = toPlan;
+  const onError = (error: unknown) => terminal.warn(printable(`memoir: ${messageOf(error)}`));
+  // Of the fork's batches, only the events of streams are ever read again.
+  const keep = definitions.events === undefined ? { batches: 1 } : 'all';
+  return store.fork({ ...definitions, at, keep, history: { batches: 1 }, onError });
+}
+
+function progressLine(terminal: Terminal): (progress: ReplayProgress) => void {
+  let shownAt = -Infinity;
+  return ({ from, to, offset, counts }) => {
+    if (performance.now() - shownAt < PROGRESS_INTERVAL_MS) return;
+    shownAt = performance.now();
+    terminal.progress(`replaying: ${offset - from + 1} of ${to - from + 1} batches; ${countsText(counts)}`);
+  };
+}
+
+function checkVerdict({ verdict }: ReplayReport<Tables, Events>): void {
+  if (verdict === 'different') throw new Failure(EXIT.different, 'this release does not do what the log has recorded');
+  if (verdict === 'same') return;
+  const advice = 'check --from, and that the program passes the option record to serve';
+  throw new Failure(EXIT.untested, `no command in this range could be replayed, so nothing was tested: ${advice}`);
+}

@@ -1,0 +1,75 @@
+import { effects, openStore } from 'memoir';
+import { fileLog } from 'memoir/log/file';
+import { replay } from 'memoir/replay';
+import { expect, it, onTestFinished, vi } from 'vitest';
+
+import { commands, events, modulePath, sender, tables } from '../../test/support/servers/recorded-shop.js';
+import { memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
+import * as next from './support/next-shop.js';
+import * as tasks from './support/task-store.js';
+
+const DAY_MS = 86_400_000;
+
+/** A running program with two commands of three days ago, and four of now. */
+async function runningShop(options: object = {}) {
+  const dir = scratch();
+  let now = Date.now() - 3 * DAY_MS;
+  const log = fileLog({ dir });
+  const store = await openStore({ tables, events, log, clock: () => now, clockJumpMax: Infinity, ...options });
+  onTestFinished(() => store.close());
+  const send = sender(store);
+  await send('open', 'a');
+  await send('add', { id: 'a', amount: 5 });
+  now += 3 * DAY_MS;
+  await send('add', { id: 'a', amount: 1 });
+  await send('statement', 'a');
+  await send('order', 'tea');
+  await send('open', 'b\u009b');
+  return { dir, store };
+}
+
+it('replays the commands since yesterday while their program runs', async () => {
+  const { dir } = await runningShop();
+  const lines: string[] = [];
+  const args = ['replay', dir, '--definitions', modulePath];
+  const ended = await memoirIn({ onProgress: (line) => lines.push(line) }, ...args, '--from', 'yesterday', '--json');
+  expect(ended).toMatchObject({ code: 0, err: '' });
+  expect(valuesIn(ended)).toMatchObject([{ verdict: 'same', from: 3, to: 6, counts: { replayed: 4 } }]);
+  expect(lines.join()).toContain('of 4 batches');
+  expect(await memoir(...args, '--from', '7')).toMatchObject({ code: 9, err: expect.stringContaining('nothing was') });
+  expect(await memoir('replay', dir, '--definitions', tasks.modulePath)).toMatchObject({ code: 2 });
+});
+
+it('prints only what the handlers of a release with other definitions do differently', async () => {
+  const { dir } = await runningShop();
+  const { code, out, err } = await memoir('replay', dir, '--definitions', next.modulePath, '--from', '2');
+  expect({ code, err }).toEqual({ code: 8, err: 'memoir: this release does not do what the log has recorded\n' });
+  expect(out).toContain('commands  5 replayed, 1 different, 0 merged');
+  expect(out).toContain('update accounts "b\\u009b"  level: 1 → 2');
+  expect(out).not.toContain('plans');
+});
+
+it('reaches the state of a folder with its deliveries and generated ids', async () => {
+  const mail = effects({ name: 'mail', events, on: { Added: () => Promise.resolve() } });
+  const { store } = await runningShop({
+    effects: [mail],
+    stateHash: true,
+    streamsAsState: ['a'],
+    keep: { batches: 2 },
+  });
+  await vi.waitFor(() => expect(store.head).toBeGreaterThan(6));
+  using onto = await store.fork({ at: 0 });
+  const { verdict, to } = await replay(store, { onto, commands });
+  expect([verdict, onto.stateHash()]).toEqual(['same', store.stateHash(to)]);
+});
+
+it('passes an upgrade and a new projection in the range', async () => {
+  const { dir, store } = await runningShop();
+  await store.close();
+  const { commands: _commands, modulePath: _path, ...definitions } = next;
+  await using upgraded = await openStore({ ...definitions, log: fileLog({ dir }) });
+  const ended = await memoir('replay', dir, '--definitions', next.modulePath, '--from', '6', '--json');
+  expect(valuesIn(ended)).toMatchObject([
+    { to: upgraded.head, counts: { different: 1, differentBatches: 0, rows: 1 } },
+  ]);
+});

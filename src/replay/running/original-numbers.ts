@@ -1,0 +1,61 @@
+// Later commands name rows by the ids that `nextId` gave in the store. So a command gets the numbers that it got then,
+// whatever the commands before it do now. If it needs more, it gets spare ones, above all that the store has used.
+
+import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { getOrInsert } from '../../platform/maps.js';
+import { getOwn } from '../../codecs/values/plain-data.js';
+import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+
+/** A sequence that has given out spare numbers, so that its value in the fork is ahead. */
+interface Detour {
+  /** Its value in the store, after the last replayed batch. */
+  original: number;
+  /** The store may use these later, and a second replay must not give them out again. */
+  readonly spares: Set<number>;
+}
+
+/** Gives out the numbers of sequences during the replays of one fork. */
+export class OriginalNumbers {
+  readonly #detours = new Map<string, Detour>();
+  readonly #newest: () => ReadonlyMap<string, number>;
+
+  /** @param newest returns the sequences at the head of the store */
+  constructor(newest: () => ReadonlyMap<string, number>) {
+    this.#newest = newest;
+  }
+
+  /** Returns a function that draws the next number of a sequence, for one run of the command of a batch. */
+  drawer(tx: OpenTransaction, { sequences = {} }: AnyBatch): (name: string, atLeast?: number) => number {
+    const drawn = new Map<string, { original: number; highest: number }>();
+    return (name, atLeast = 1) => {
+      const stored = tx.storedSequences.get(name) ?? 0;
+      const detour = this.#detours.get(name);
+      const last = getOrInsert(drawn, name, () => ({ original: detour?.original ?? stored, highest: stored }));
+      last.original = Math.max(last.original + 1, atLeast);
+      let next = last.original;
+      if (next > Number(getOwn(sequences, name) ?? 0) || detour?.spares.has(next) === true) {
+        next = Math.max(next, last.highest + 1, (this.#newest().get(name) ?? 0) + 1);
+        getOrInsert(this.#detours, name, () => ({ original: stored, spares: new Set() })).spares.add(next);
+      }
+      last.highest = Math.max(last.highest, next);
+      tx.recordSequence(name, last.highest);
+      return next;
+    };
+  }
+
+  /** To be called when the fork has the batch that stands for this one. */
+  advance({ sequences = {} }: AnyBatch, fork: ReadonlyMap<string, number>): void {
+    for (const [name, detour] of this.#detours) {
+      detour.original = Math.max(detour.original, Number(getOwn(sequences, name) ?? 0));
+      // The spare numbers were rolled back, or the store has passed them.
+      if (detour.original >= (fork.get(name) ?? 0)) this.#detours.delete(name);
+    }
+  }
+}
+
+/** True for the sequences of `nextId`, and for the serial numbers of timers. */
+export function isCounter(name: string): boolean {
+  return !name.startsWith(RESERVED_PREFIX) || name === TIMERS_SEQUENCE;
+}

@@ -1,0 +1,21 @@
+import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { changesOfBody, isExpired } from '../../features/merge/expired-changes.js';
+import { relatedTables } from '../../features/merge/expired-rows.js';
+import type { FullParts } from '../../full-store/full-parts.js';
+import { kindOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
+import { SESSION_TABLES } from '../../protocol/session-table-names.js';
+
+/** True for the tables of the fork that the program writes, and for its timers. */
+function isProgramTable({ engine, settings }: FullParts, table: string): boolean {
+  if (SESSION_TABLES.has(table) || !engine.tables.has(table)) return false;
+  return table === TIMERS_TABLE || !settings.derivedTables.has(table);
+}
+
+/** The changes that the program has made in a batch. The fork folds its own projections and expires its own rows. */
+export function programChanges(parts: FullParts, batch: Pick<AnyBatch, 'changes' | 'at'>): readonly AnyChange[] {
+  const changes = batch.changes.filter(({ table }) => isProgramTable(parts, table));
+  if (!changes.some(({ table, before }) => isExpired(parts.engine.tables.get(table)!, before, batch.at)))
+    return changes;
+  const ofBody = changesOfBody(relatedTables(parts), changes, batch.at);
+  return ofBody.map((change) => ({ ...change, kind: kindOf(change.before, change.after) }));
+}

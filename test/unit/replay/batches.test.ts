@@ -1,0 +1,115 @@
+import * as t from 'io-ts';
+import { describe, expect, it } from 'vitest';
+
+import { schedule } from '../../../src/entries/index.js';
+import { replay } from '../../../src/entries/replay.js';
+import { command, commands, recordedShop } from '../../support/servers/recorded-shop.js';
+import { doubling, replayed, withDeposits } from '../../support/servers/replayed-shop.js';
+
+describe('other batches', () => {
+  it('are merged by field, and win a conflict unless a function decides it', async () => {
+    const { store } = await withDeposits(10);
+    store.transact((tx) => tx.accounts.update('a', { owner: 'bob' }));
+    store.transact((tx) => tx.accounts.update('a', { balance: 11 }));
+    const { report, onto } = await replayed(store, doubling);
+    expect(report.differences).toMatchObject([{ offset: 2 }, { offset: 4, conflicts: [{ fields: ['balance'] }] }]);
+    expect(onto.now().accounts.get('a')).toMatchObject({ owner: 'bob', balance: 11 });
+
+    const decided = await replayed(store, doubling, { resolve: () => 'ours' });
+    expect(decided.report.differences[1]!.conflicts).toEqual([]);
+    expect(decided.onto.now().accounts.get('a')).toMatchObject({ owner: 'bob', balance: 20 });
+    await expect(replayed(store, doubling, { resolve: () => JSON.parse('{') })).rejects.toThrow(SyntaxError);
+    await expect(replayed(store, doubling, { resolve: () => 'mine' as never })).rejects.toThrow('resolve must');
+  });
+
+  it('are left out and reported if they violate a constraint', async () => {
+    const { store, send } = recordedShop();
+    await send('order', 'TEA');
+    store.transact((tx) => tx.orders.insert({ id: 9, item: 'tea', code: '', paid: false }));
+    const order = command(t.string, (tx, item, info) => commands.order.handler(tx, item.toLowerCase(), info));
+    const { report } = await replayed(store, { order });
+    expect(report.differences[1]).toMatchObject({ outcome: { replayed: { code: 'UniqueViolation' } } });
+  });
+
+  it('fire only the timers that the fork has, with its data', async () => {
+    const { store, send, wait } = recordedShop();
+    for (const text of ['none', 'twice', 'same', 'other']) await send('remind', text);
+    await wait(100);
+    const texts: Record<string, string[]> = { none: [], twice: ['twice', 'extra'], same: ['same'], other: ['new'] };
+    const remind = command(t.string, (tx, input) => {
+      for (const text of texts[input]!) schedule(tx, 'Reminded', { text }, { at: tx.at + 100 });
+    });
+    const { report, onto } = await replayed(store, { remind });
+    expect(report.differences.map(({ offset }) => offset)).toEqual([1, 2, 4, 5, 8]);
+    const fired = [5, 6, 7, 8].flatMap((offset) => onto.batch(offset).events.map(({ data }) => data));
+    expect(fired).toEqual([{ text: 'twice' }, { text: 'same' }, { text: 'new' }]);
+    expect(report.rows).toMatchObject([{ kind: 'insert', after: { data: { text: 'extra' } } }]);
+  });
+
+  it('do not delete a row that expires later in the fork', async () => {
+    const { store, send, wait } = recordedShop();
+    await send('hold', 'a');
+    await wait(100);
+    store.transact((tx) => tx.nextId('other'));
+    const hold = command(t.string, (tx, id) => void tx.holds.insert({ id, until: tx.at + 500 }));
+    const { report } = await replayed(store, { hold });
+    expect(report).toMatchObject({ differences: [{ offset: 1 }], rows: [{ table: 'holds', kind: 'insert' }] });
+  });
+
+  it.each([undefined, { fields: { item: 'erased' } }])('bring back nothing that was erased by %o', async (options) => {
+    const { store, send } = await withDeposits(1);
+    await send('order', 'Lovelace');
+    await send('pay', 1);
+    await store.erase({ table: 'orders', key: 1 }, options);
+    const { report, onto } = await replayed(store);
+    expect(report).toMatchObject({ differences: [], rows: [] });
+    expect(JSON.stringify([report, [3, 4, 5].map((offset) => onto.batch(offset))])).not.toContain('Lovelace');
+  });
+});
+
+describe('a replay', () => {
+  it('limits its lists, but counts and passes on all differences', async () => {
+    const { store } = await withDeposits(1, 2, 3);
+    const seen: number[] = [];
+    const { report } = await replayed(store, doubling, { listMax: 1, onDifference: (one) => seen.push(one.offset) });
+    expect([report.differences.length, report.counts.different, seen]).toEqual([1, 3, [2, 3, 4]]);
+  });
+
+  it('continues where it was aborted', async () => {
+    const { store } = await withDeposits(1, 2, 3);
+    using onto = await store.fork({ at: 0 });
+    const stop = new AbortController();
+    const options = { onto, commands: { ...commands, ...doubling } };
+    const first = replay(store, { ...options, signal: stop.signal, onDifference: () => stop.abort() });
+    await expect(replay(store, options)).rejects.toThrow('another replay');
+    await expect(first).rejects.toMatchObject({ code: 'WaitAborted' });
+    let last = 0;
+    const report = await replay(store, { ...options, onProgress: ({ offset }) => (last = offset) });
+    expect(report).toMatchObject({ from: 3, to: last, rows: [{ after: { balance: 12 } }] });
+  });
+
+  it('ends when its fork is closed', async () => {
+    const { store } = await withDeposits(1, 2);
+    const onto = await store.fork({ at: 0 });
+    const running = replay(store, { onto, commands: { ...commands, ...doubling }, onDifference: () => onto.close() });
+    await expect(running).rejects.toMatchObject({ code: 'StoreClosed' });
+  });
+
+  it('ends at a time', async () => {
+    const { store, send, wait } = await withDeposits(1);
+    await wait(10);
+    await send('open', 'b');
+    expect((await replayed(store, {}, { to: new Date(1005) })).report).toMatchObject({ to: 2, verdict: 'same' });
+  });
+
+  it('names a wrong option', async () => {
+    const { store } = await withDeposits();
+    const wrong = { onto: store, commands: { a: 1 }, ignore: ['accounts.age'], listMax: -1, resolve: 1, entries: [] };
+    for (const [name, value] of Object.entries(wrong))
+      await expect(replayed(store, {}, { [name]: value })).rejects.toThrow(name);
+    using onto = await store.fork();
+    await expect(replay(recordedShop().store, { onto, commands })).rejects.toMatchObject({ path: 'onto' });
+    await expect(replay(store, { onto, commands, to: 0 })).rejects.toMatchObject({ path: 'to' });
+    await expect(replay(store, { onto, commands, to: 9 })).rejects.toMatchObject({ code: 'OffsetInFuture' });
+  });
+});
