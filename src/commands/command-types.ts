@@ -69,7 +69,7 @@ export interface CommandOptions<I, C = Codec> {
 }
 
 /** What a server with the option `record` stores of a command's input. */
-export interface CommandRecordOptions<I> {
+export interface CommandRecordingOptions<I> {
   /**
    * Declares which fields hold personal data, and whose, as for an event; `erase` then replaces exactly these fields.
    * Default: `erase` searches the input for the erased strings.

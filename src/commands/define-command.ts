@@ -7,7 +7,7 @@ import type {
   CallInfo,
   Command,
   CommandOptions,
-  CommandRecordOptions,
+  CommandRecordingOptions,
   CommandUndoOptions,
   EntryInfo,
   Handler,
@@ -26,14 +26,14 @@ export interface DefineCommand<S extends Tables, E extends EventSchemas = NoEven
     handler: Handler<S, TypeOf<C>, A, E, Info>,
     options?: CommandOptions<TypeOf<C>, Schema> &
       CommandUndoOptions<S, E, UserOf<Info>> &
-      CommandRecordOptions<TypeOf<C>>,
+      CommandRecordingOptions<TypeOf<C>>,
   ): SchemaCommand<S, C, A, E>;
   <C extends Codec, A>(
     codec: C,
     handler: Handler<S, TypeOf<C>, A, E, Info>,
     options?: CommandOptions<TypeOf<C>, Schema> &
       CommandUndoOptions<S, E, UserOf<Info>> &
-      CommandRecordOptions<TypeOf<C>>,
+      CommandRecordingOptions<TypeOf<C>>,
   ): Command<S, TypeOf<C>, A, E>;
 }
 

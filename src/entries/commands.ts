@@ -3,7 +3,7 @@ export type {
   CallInfo,
   Command,
   CommandOptions,
-  CommandRecordOptions,
+  CommandRecordingOptions,
   Commands,
   CommandUndoOptions,
   EntryInfo,

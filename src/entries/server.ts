@@ -17,5 +17,5 @@ export type { AccessOptions, AccessRule, AccessRules, EventRules } from '../serv
 export type { RequestHead } from '../server/http/exchange.js';
 export type { ServerLimits } from '../server/limits.js';
 export type { Authenticate, Login } from '../server/login.js';
-export type { CommandRetention, Forward, Propose, RecordOptions, ServeOptions } from '../server/options.js';
+export type { CommandRetention, Forward, Propose, RecordingOptions, ServeOptions } from '../server/options.js';
 export { serve, type ServerHandler, type StoreHandler } from '../server/serve.js';

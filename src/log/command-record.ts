@@ -2,16 +2,25 @@ import { sizeOf } from '../codecs/values/plain-data.js';
 import type { Meta } from './batch.js';
 
 /** The property of a batch's `meta` that holds its recorded command. */
-export const RECORD = 'memoirRecord';
+export const RECORDING = 'memoirRecord';
 
-/** A record belongs to its batch alone. Whatever keeps `meta` elsewhere, or passes it to a fold, takes this. */
-export function withoutRecord(meta: Meta): Meta {
-  if (meta[RECORD] === undefined) return meta;
-  const { [RECORD]: _, ...rest } = meta;
+/**
+ * A record belongs to its batch alone. Whatever keeps `meta` elsewhere, or passes it to a fold, takes this.
+ *
+ * @example
+ * ```ts
+ * import { withoutRecording } from 'memoir/internal';
+ *
+ * console.log(withoutRecording({ actor: 'ada', memoirRecord: {} })); // { actor: 'ada' }
+ * ```
+ */
+export function withoutRecording(meta: Meta): Meta {
+  if (meta[RECORDING] === undefined) return meta;
+  const { [RECORDING]: _, ...rest } = meta;
   return rest;
 }
 
 /** What a record adds to the estimated size of its batch. */
 export function recordBytes(meta: Meta): number {
-  return meta[RECORD] === undefined ? 0 : sizeOf(meta[RECORD]);
+  return meta[RECORDING] === undefined ? 0 : sizeOf(meta[RECORDING]);
 }

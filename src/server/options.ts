@@ -29,7 +29,7 @@ export type Propose = (data: Uint8Array) => Answer<unknown> | PromiseLike<Answer
 export type Forward = (address: string | undefined) => string | URL | undefined;
 
 /** The option `record` of `serve`. */
-export interface RecordOptions<U extends User = User> {
+export interface RecordingOptions<U extends User = User> {
   /** The fields of the user to record beside `id`. For a replay, name all that handlers read. Default: none. */
   readonly user?: readonly (keyof U & string)[];
   /** Declares which of those fields are personal, and whose they are, for `erase`. */
@@ -68,7 +68,7 @@ export interface ServeOptions<
    * Records each command in its batch, with its input and user, so that it can be replayed. Clients never see the
    * records. A state machine records nothing, because its entries are its commands. Default: false.
    */
-  readonly record?: boolean | RecordOptions<NoInfer<U>>;
+  readonly record?: boolean | RecordingOptions<NoInfer<U>>;
   /** Members to add to the generated `openapi.json`, such as `info`, `security` and `components.securitySchemes`. */
   readonly openApi?: Readonly<Record<string, unknown>>;
   /**

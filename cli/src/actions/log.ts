@@ -1,5 +1,5 @@
 import { recordedCommand } from 'memoir';
-import { withoutRecord } from 'memoir/internal';
+import { withoutRecording } from 'memoir/internal';
 
 import { changesOf, ChangeJson, changeText, type AnyChange } from '../output/changes.js';
 import { Source, type SourceOptions, type AnyBatch } from '../data/source.js';
@@ -61,7 +61,7 @@ function batchText(terminal: Terminal, batch: AnyBatch, changes: readonly AnyCha
   const { offset, at, id, hasGeneratedId, meta } = batch;
   const about = [
     ...(id === undefined || hasGeneratedId === true ? [] : [`id ${id}`]),
-    ...Object.entries(withoutRecord(meta)).map(
+    ...Object.entries(withoutRecording(meta)).map(
       ([name, value]) => `${name} ${typeof value === 'string' ? value : shownText(terminal, value)}`,
     ),
   ];

@@ -123,7 +123,16 @@ function copyFields(value: object, code: ErrorCode, limits: TraversalLimits): Re
   return copy;
 }
 
-/** Copies data deeply without checking it, for values that have been validated. */
+/**
+ * Copies data deeply without checking it, for values that have been validated.
+ *
+ * @example
+ * ```ts
+ * import { cloneData } from 'memoir/internal';
+ *
+ * console.log(cloneData({ list: [1n] })); // { list: [ 1n ] }
+ * ```
+ */
 export function cloneData<A>(value: A): A {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map(cloneData) as A;

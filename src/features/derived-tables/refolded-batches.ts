@@ -6,7 +6,7 @@ import { tablesForFollower, type StandaloneProjection } from './build/standalone
 import type { StoreWriter } from '../../store/store-writer.js';
 import { emptyState } from './new-build.js';
 import type { ProjectionParts } from './projections-feature.js';
-import { withoutRecord } from '../../log/command-record.js';
+import { withoutRecording } from '../../log/command-record.js';
 
 /** Reads batches that a store no longer has in memory. */
 export type OlderBatches = Pick<StoreWriter, 'readOlder'>;
@@ -56,5 +56,5 @@ function folded(state: StandaloneProjection, batch: AnyBatch): AnyBatch {
   if (foldError(() => state.fold(batch, take)) !== undefined) state.skip(batch, take);
   // Nobody reads the past of this state.
   state.engine.trim(state.engine.version, Infinity);
-  return createBatch({ offset, at, id, hasGeneratedId, meta: withoutRecord(meta), changes, events: NO_EVENTS });
+  return createBatch({ offset, at, id, hasGeneratedId, meta: withoutRecording(meta), changes, events: NO_EVENTS });
 }

@@ -15,7 +15,7 @@ import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
 import { DependencyRecord, type DependencySources } from './build/dependency-record.js';
 import type { FoldedBatch } from './definition/projection-types.js';
 import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
-import { withoutRecord } from '../../log/command-record.js';
+import { withoutRecording } from '../../log/command-record.js';
 
 /** The `tx` that a fold gets: a getter per table, and what else is the same whenever the batch is folded. */
 class FoldContext {
@@ -113,7 +113,7 @@ export function foldOne(
 ): void {
   let context: FoldContext | undefined;
   const { offset, at, id, development } = tx;
-  const meta = withoutRecord(tx.meta);
+  const meta = withoutRecording(tx.meta);
   const batch = { offset, at, id, meta: development ? protect(cloneData(meta)) : meta };
   for (const change of changes) {
     const fold = definition.changes.get(change.table);

@@ -8,7 +8,7 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EffectDefinition } from './effect.js';
 import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
 import { EFFECTS_TABLE, type DeliveryRow, type EffectRow } from './outbox-tables.js';
-import { withoutRecord } from '../../log/command-record.js';
+import { withoutRecording } from '../../log/command-record.js';
 
 /** Stands for the lineage of the log that a copy was made of. */
 const ORIGINAL = 'original';
@@ -99,7 +99,7 @@ export class Outbox {
 
 function originOf({ id, offset, at, meta }: Pick<AnyBatch, keyof Origin>): Origin {
   // In memory, most batches have no id.
-  return { id: id ?? platform.lineage(), offset, at, meta: withoutRecord(meta) };
+  return { id: id ?? platform.lineage(), offset, at, meta: withoutRecording(meta) };
 }
 
 /**

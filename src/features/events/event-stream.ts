@@ -7,7 +7,7 @@ import { lineageChangedError } from '../../log/position.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import { streamIndexOf } from './stream-index.js';
 import { oldestNeeded, spanOf, type Span } from './stream-span.js';
-import { withoutRecord } from '../../log/command-record.js';
+import { withoutRecording } from '../../log/command-record.js';
 
 export interface StreamSource {
   readonly log: RetainedLog;
@@ -176,5 +176,5 @@ export function streamEvent(batch: Pick<AnyBatch, 'offset' | 'at' | 'id' | 'meta
   const { offset, at, id, meta } = batch;
   const { type, data, position } = event;
   // Copies: deciders often build their state from these objects, and then change it.
-  return { offset, at, id, meta: cloneData(withoutRecord(meta)), type, data: cloneData(data), position: position! };
+  return { offset, at, id, meta: cloneData(withoutRecording(meta)), type, data: cloneData(data), position: position! };
 }

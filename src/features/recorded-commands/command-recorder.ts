@@ -8,7 +8,7 @@ import { personalRules, type PersonalRule } from '../events/personal-fields.js';
 import { deletePath, hasPath, omittedPaths, type FieldPath } from './omitted-fields.js';
 import { hasFreeOrder, propertyOrder } from './property-order.js';
 import type { RecordSettings } from './record-options.js';
-import { checksumOf, type IncompleteReason, type StoredRecord } from './stored-record.js';
+import { checksumOf, type IncompleteReason, type StoredRecording } from './stored-record.js';
 import { storedRules } from './stored-rules.js';
 
 /** What a recorder needs to know of its command. `personal` and `omit` are unchecked. */
@@ -17,11 +17,11 @@ export interface RecorderCommand {
   readonly version: number;
   readonly codec: Codec;
   readonly isBuiltIn: boolean;
-  readonly personal: unknown;
-  readonly omit: unknown;
+  readonly personal?: unknown;
+  readonly omit?: unknown;
 }
 
-type Draft = { -readonly [N in keyof StoredRecord]: StoredRecord[N] };
+type Draft = { -readonly [N in keyof StoredRecording]: StoredRecording[N] };
 
 /** Makes the records of one command. */
 export class CommandRecorder {
@@ -48,22 +48,22 @@ export class CommandRecorder {
    *
    * @param input undefined if the server has refused it
    */
-  record(id: string, user: User, input: unknown): StoredRecord {
+  record(id: string, user: User, input: unknown): StoredRecording {
     const { name, version } = this.#command;
     const record: Draft = { name, version, id, user: { id: user.id } };
     try {
-      this.#addUser(record, user as StoredRecord['user']);
+      this.#addUser(record, user as StoredRecording['user']);
       const incomplete = this.#addInput(record, input);
       if (incomplete === undefined) record.checksum = checksumOf(name, id, record.user, record.input);
       else record.incomplete = incomplete;
-      return sizeOf(record) <= this.#settings.bytesMax ? record : smallestRecord(record);
+      return sizeOf(record) <= this.#settings.bytesMax ? record : smallestRecording(record);
     } catch (cause) {
       this.#settings.onError(new Error(`the command ${name} is recorded without its input`, { cause }));
-      return smallestRecord(record);
+      return smallestRecording(record);
     }
   }
 
-  #addUser(record: Draft, user: StoredRecord['user']): void {
+  #addUser(record: Draft, user: StoredRecording['user']): void {
     const { userFields, userRules } = this.#settings;
     for (const field of userFields) {
       if (user[field] === undefined) record.unset = [...(record.unset ?? []), field];
@@ -86,12 +86,22 @@ export class CommandRecorder {
   }
 }
 
-/** What to store if a batch is refused with this record. Undefined if there is nothing left to leave out. */
-export function smallerRecord(record: StoredRecord): StoredRecord | undefined {
-  return record.incomplete === 'unstorable' ? undefined : smallestRecord(record);
+/**
+ * What to store if a batch is refused with this record. Undefined if there is nothing left to leave out.
+ *
+ * @example
+ * ```ts
+ * import { smallerRecording } from 'memoir/internal';
+ *
+ * const record = { name: 'greet', version: 1, id: 'first', user: { id: 'ada' }, input: 'hello' };
+ * console.log(smallerRecording(record)?.incomplete); // unstorable
+ * ```
+ */
+export function smallerRecording(record: StoredRecording): StoredRecording | undefined {
+  return record.incomplete === 'unstorable' ? undefined : smallestRecording(record);
 }
 
-function smallestRecord({ name, version, id, user, userRules }: StoredRecord): StoredRecord {
+function smallestRecording({ name, version, id, user, userRules }: StoredRecording): StoredRecording {
   return { name, version, id, user: { id: user.id }, userRules, incomplete: 'unstorable' };
 }
 

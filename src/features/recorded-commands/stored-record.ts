@@ -1,12 +1,12 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Meta } from '../../log/batch.js';
-import { RECORD } from '../../log/command-record.js';
+import { RECORDING } from '../../log/command-record.js';
 import type { User } from '../../protocol/caller.js';
 
 /**
  * Why a recorded command cannot run again. `omitted`: the option `omit` has left a value out. `unread`: the server
  * refused the command before its handler ran, for example because of an invalid input. `unstorable`: a value was too
- * large or not plain data. `erased`: an erasure has changed the record or its batch. `builtIn`: it is an undo or a redo.
+ * large or not plain data. `erased`: an erasure has changed the record or its batch. `builtIn`: an undo or a redo.
  */
 export type IncompleteReason = 'omitted' | 'unread' | 'unstorable' | 'erased' | 'builtIn';
 
@@ -27,7 +27,7 @@ export interface StoredRule {
 }
 
 /** A record as it is in `meta`; see docs/format.md. */
-export interface StoredRecord {
+export interface StoredRecording {
   readonly name: string;
   readonly version: number;
   readonly id: string;
@@ -47,9 +47,9 @@ export interface StoredRecord {
   readonly checksum?: number | undefined;
 }
 
-export function storedRecordOf(meta: Meta): StoredRecord | undefined {
-  const record = meta[RECORD];
-  return isPlainObject(record) && isPlainObject(record['user']) ? (record as unknown as StoredRecord) : undefined;
+export function storedRecordOf(meta: Meta): StoredRecording | undefined {
+  const record = meta[RECORDING];
+  return isPlainObject(record) && isPlainObject(record['user']) ? (record as unknown as StoredRecording) : undefined;
 }
 
 /** memoir 0.3 erases texts from a record as from any `meta`, without marking it. This sum of 16 bits shows that. */

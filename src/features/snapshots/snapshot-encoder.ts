@@ -11,7 +11,7 @@ import { dependencyNotes, hashedSequences } from '../../log/format/dependency-se
 import { SETTING_PREFIX, type SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import type { UnknownTables } from '../encoding/unknown-tables.js';
 import { needsHistory } from '../../codecs/evolution/unknown-fields.js';
-import { withoutRecord } from '../../log/command-record.js';
+import { withoutRecording } from '../../log/command-record.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -194,7 +194,7 @@ function* writeEntries(
   if (newest !== undefined) {
     to.long(layout.batchBranch);
     try {
-      for (const _ of layout.batches.writeInSteps({ ...newest, meta: withoutRecord(newest.meta) }, to)) {
+      for (const _ of layout.batches.writeInSteps({ ...newest, meta: withoutRecording(newest.meta) }, to)) {
         blocks.continueEntry();
         yield undefined;
       }

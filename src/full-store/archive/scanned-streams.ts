@@ -15,7 +15,7 @@ import type { Pacer } from '../../platform/pacer.js';
 import { settled, type Steps } from '../../platform/steps.js';
 import type { FullParts } from '../full-parts.js';
 import { groupOf, streamKey } from './index-keys.js';
-import { withoutRecord } from '../../log/command-record.js';
+import { withoutRecording } from '../../log/command-record.js';
 
 /** Streams stay in memory up to this size, so that the next load of one reads only its newer events. */
 const CACHED_BYTES_MAX = 2 ** 25;
@@ -126,7 +126,7 @@ interface SizedEvent extends FoundEvent {
 
 /** The events of a stream in a batch, which do not keep its rows and other events in memory. */
 function takeEvents({ offset, at, id, meta: stored, events: all }: AnyBatch, name: string): readonly SizedEvent[] {
-  const meta = withoutRecord(stored);
+  const meta = withoutRecording(stored);
   const events = all.filter(({ stream }) => stream === name);
   const batch = { offset, at, id, meta, events, changes: [] };
   return events.map((event, indexInBatch) => {

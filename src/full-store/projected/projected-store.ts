@@ -37,7 +37,7 @@ import { withParked } from '../../features/derived-tables/build/parked-batches.j
 import { StandaloneProjection } from '../../features/derived-tables/build/standalone-projection.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import { parkedSequences } from '../../txn/metadata/reserved-sequences.js';
-import { withoutRecord } from '../../log/command-record.js';
+import { withoutRecording } from '../../log/command-record.js';
 
 /** Starts a projection of the store with these parts. */
 type Follow = (
@@ -244,7 +244,7 @@ export class ProjectionFollower<S extends Tables>
           at,
           id,
           hasGeneratedId,
-          meta: withoutRecord(meta),
+          meta: withoutRecording(meta),
           changes,
           events: NO_EVENTS,
           sequences,

@@ -1,5 +1,5 @@
 import { recordedCommand } from '../../entries/index.js';
-import { withoutRecord } from '../../entries/internal.js';
+import { withoutRecording } from '../../entries/internal.js';
 import type { BatchLine } from '../answers.js';
 import { offsetAsked, type Answer } from '../inspected.js';
 import { CELL, cutText, DETAIL, shown, shownChange, shownFields } from '../shown.js';
@@ -62,7 +62,7 @@ export function batchLine({ offset, at, id, hasGeneratedId, meta, changes, event
     offset,
     at,
     ...(id !== undefined && hasGeneratedId !== true && { id: cutText(id, CELL.text) }),
-    meta: shownFields(withoutRecord(meta), CELL),
+    meta: shownFields(withoutRecording(meta), CELL),
     changes: changes.length,
     first: changes.slice(0, FIRST).map(shownChange),
     events: events.slice(0, FIRST).map(({ type }) => type),

@@ -1,4 +1,4 @@
-import { withoutRecord } from '../../entries/internal.js';
+import { withoutRecording } from '../../entries/internal.js';
 import { Buffer } from 'node:buffer';
 
 import { equalPlain } from '../../entries/internal.js';
@@ -67,7 +67,7 @@ function changesNear(source: Source, table: string, key: unknown, offset: number
 }
 
 function eventOf({ offset, at, meta, kind, before, after }: AnyRowChange): RowEvent {
-  return { offset, at, meta: shownFields(withoutRecord(meta), CELL), kind, fields: changedFields(before, after) };
+  return { offset, at, meta: shownFields(withoutRecording(meta), CELL), kind, fields: changedFields(before, after) };
 }
 
 /**

@@ -1,4 +1,4 @@
-import { withoutRecord, plainToJson, type AnyBatch, type CurrentSchema } from '../../entries/internal.js';
+import { withoutRecording, plainToJson, type AnyBatch, type CurrentSchema } from '../../entries/internal.js';
 import { digestOfText } from '../../protocol/definitions.js';
 import { EVENT_COLUMNS, fieldColumns, KEY_COLUMN, type Column, type FieldColumn } from './columns.js';
 import { sqlNames } from './names.js';
@@ -83,7 +83,7 @@ export function* eventValues(layout: Layout, { offset, at, meta, events }: AnyBa
     const key = `[${offset},${index}]`;
     yield [
       target,
-      [...fieldValues(target, data), offset, index, new Date(at), stream, position, withoutRecord(meta), key],
+      [...fieldValues(target, data), offset, index, new Date(at), stream, position, withoutRecording(meta), key],
     ];
   }
 }

@@ -8,7 +8,7 @@ import { optionalDetails } from '../../commands/run-once.js';
 import type { AnyConflict, AnyResolve } from '../../features/merge/conflicts.js';
 import type { RecordedOutcome } from '../../features/recorded-commands/recorded-command.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
-import { withoutRecord } from '../../log/command-record.js';
+import { withoutRecording } from '../../log/command-record.js';
 import { erasesOf } from '../../log/erasure-batch.js';
 import { isCompacted } from '../../log/position.js';
 import { MemoirError, type ErrorCode } from '../../platform/errors.js';
@@ -60,7 +60,7 @@ export class BatchReplayer {
   /** Runs the command of a batch again. Unless the result is `Replayed`, the fork is unchanged. */
   run(original: AnyBatch, rerun: Rerun): Replayed | Obstacle | MissingStreams {
     const target = this.#target;
-    const meta = withoutRecord(original.meta);
+    const meta = withoutRecording(original.meta);
     const body: AnyBody = (tx) => this.#streams.provide(tx, () => runHandler(tx, rerun, original, target.numbers));
     try {
       const accepted = rerun.outcome.status === 'accepted' ? meta : acceptedMeta(meta, rerun);
@@ -131,7 +131,7 @@ function rejectedMeta({ actor: _, ...meta }: Meta, code: string): Meta {
 
 /** The fork has never had the erased values, so an erasure is an ordinary change there. */
 export function copiedMeta(batch: AnyBatch): Meta {
-  if (erasesOf(batch) === undefined) return withoutRecord(batch.meta);
+  if (erasesOf(batch) === undefined) return withoutRecording(batch.meta);
   const { erases: _, ...meta } = batch.meta;
   return meta;
 }

@@ -2,7 +2,13 @@ import { MemoirError } from '../../entries/index.js';
 import type { Codec, DomainEvent, EventSchemas, Tables, View } from '../../entries/index.js';
 import type { User } from '../../protocol/caller.js';
 import type { Described } from '../../protocol/definitions.js';
-import { queryOnView, RECORD, selectionOf, type Condition, type UntypedQueryBuilder } from '../../entries/internal.js';
+import {
+  queryOnView,
+  RECORDING,
+  selectionOf,
+  type Condition,
+  type UntypedQueryBuilder,
+} from '../../entries/internal.js';
 import type { Query } from '../../entries/query.js';
 import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
@@ -119,7 +125,7 @@ export class Policy {
   metaNames(user: User): readonly string[] {
     const { meta = [] } = this.#options;
     return blaming('meta', () =>
-      (valueFor(meta, user) as readonly string[]).filter((name) => name !== 'erases' && name !== RECORD),
+      (valueFor(meta, user) as readonly string[]).filter((name) => name !== 'erases' && name !== RECORDING),
     );
   }
 

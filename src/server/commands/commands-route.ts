@@ -1,7 +1,8 @@
 import type { AnyCommand } from '../../commands/command-types.js';
-import { platform } from '../../entries/internal.js';
+import { createRecorders, platform } from '../../entries/internal.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../fsm/replicated-fsm.js';
 import { SESSIONS } from '../../protocol/session-table-names.js';
+import { tableOf } from '../access/policy.js';
 import type { Reply } from '../http/exchange.js';
 import { invalidOption, withDefaults } from '../limits.js';
 import type { AnyServeOptions, CommandRetention } from '../options.js';
@@ -18,7 +19,6 @@ import { measure } from './measure.js';
 import { askWriter } from './other-writer.js';
 import { OutcomeBound } from './outcome-bound.js';
 import { readRequest } from './read-request.js';
-import { createRecorders } from './recorders.js';
 import { runJobs } from './run-jobs.js';
 import { ServedCommand } from './served-command.js';
 import { StoreExecutor, type WritableStore } from './store-executor.js';
@@ -46,7 +46,8 @@ export function commandsRoute(served: object, parts: ServerParts, options: AnySe
   const settings: JobSettings = {
     commands: new Map(all.map((command) => [command.name, command])),
     retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
-    recorders: createRecorders(served, all, options.record, parts),
+    // The entries of a state machine are its commands.
+    recorders: ENCODE_CALL in served ? undefined : recordersOf(all, options, parts),
     trace: options.trace,
     onError,
   };
@@ -75,6 +76,19 @@ export function commandsRoute(served: object, parts: ServerParts, options: AnySe
   const describe: Route['describe'] = (schemas) =>
     describeCommands(hasUndo ? settings.commands.values() : own, limits, schemas);
   return { method: 'POST', path: 'commands', handle, describe };
+}
+
+function recordersOf(
+  commands: readonly ServedCommand[],
+  { record = false }: AnyServeOptions,
+  { store, onError }: ServerParts,
+): JobSettings['recorders'] {
+  if (record === false) return undefined;
+  const described = commands.map(({ name, version, definition: { codec, options }, stack }) => {
+    return { ...options, name, version, codec, isBuiltIn: stack !== undefined };
+  });
+  const definitionOf = (table: string) => store.read((view) => tableOf(view, table));
+  return createRecorders(described, record, { definitionOf, onError });
 }
 
 /** Undefined if what is served can never write. */

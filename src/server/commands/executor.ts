@@ -1,6 +1,6 @@
 import type { Call, CallResult } from '../../commands/run-once.js';
 import type { Meta, Position, Tables, Transaction } from '../../entries/index.js';
-import type { StoredRecord } from '../../entries/internal.js';
+import type { StoredRecording } from '../../entries/internal.js';
 import type { CommandRequest } from './command-request.js';
 import type { ServedCommand } from './served-command.js';
 
@@ -13,7 +13,7 @@ export interface Job {
   readonly inputBytes: number;
   readonly call: Call;
   /** Undefined if the server does not record. */
-  readonly record: StoredRecord | undefined;
+  readonly record: StoredRecording | undefined;
   readonly request: CommandRequest;
 }
 

@@ -1,4 +1,4 @@
-import type { AnyCommand, AnyUndoOptions, CommandRecordOptions } from '../../commands/command-types.js';
+import type { AnyCommand, AnyUndoOptions, CommandRecordingOptions } from '../../commands/command-types.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
 import type { WireCommand } from '../../protocol/commands.js';
 import { digestOfInput } from '../../protocol/definitions.js';
@@ -35,7 +35,7 @@ export class ServedCommand {
       throw invalidOption(`commands.${name}.version`, `must be a whole number from 1, got ${version}`);
     this.version = version;
     this.undo = undoOptionsOf(name, definition);
-    const { omit = [] } = definition.options as CommandRecordOptions<unknown>;
+    const { omit = [] } = definition.options as CommandRecordingOptions<unknown>;
     this.hasSecrets = !Array.isArray(omit) || omit.length > 0;
     this.digest = digestOfInput(definition);
     this.#readers.set(version, inputReader(definition));

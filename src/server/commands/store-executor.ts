@@ -2,7 +2,7 @@ import { Rejection } from '../../commands/rejection.js';
 import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../commands/run-once.js';
 import { MemoirError } from '../../entries/index.js';
 import type { ErrorCode, Meta, Tables, Transaction } from '../../entries/index.js';
-import { cloneData, RECORD, runOf, smallerRecord } from '../../entries/internal.js';
+import { cloneData, RECORDING, runOf, smallerRecording } from '../../entries/internal.js';
 import { ProblemError } from '../http/problems.js';
 import { EventLoader } from './event-loader.js';
 import type { Executed, Job, Work } from './executor.js';
@@ -82,7 +82,7 @@ export class StoreExecutor {
       throw progress.thrown.error;
     } catch (thrown) {
       if (record !== undefined && progress.thrown === undefined && mayBeDueToMeta(thrown))
-        return await this.#commit(job, work, { record: smallerRecord(record) });
+        return await this.#commit(job, work, { record: smallerRecording(record) });
       if (progress.tx === undefined || (thrown instanceof MemoirError && STORE_FAILURES.has(thrown.code))) throw thrown;
       if (this.#store.sync !== undefined && !hasSynced && call.refusal === undefined) {
         // A transaction that throws is not compared with the log, so it may have missed another process's writes.
@@ -104,7 +104,7 @@ export class StoreExecutor {
 
 function metaOfJob({ command, call }: Job, work: Work, record: Job['record']): Meta {
   const meta: Record<string, unknown> = metaOfCall(command.name, call);
-  if (record !== undefined) meta[RECORD] = record;
+  if (record !== undefined) meta[RECORDING] = record;
   return Object.assign(meta, call.refusal === undefined ? work.acceptedMeta : work.rejectedMeta);
 }
 

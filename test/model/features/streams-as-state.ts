@@ -4,7 +4,7 @@ import { expectMatch } from '../harness/match.js';
 import { statement } from '../harness/part.js';
 import type { Event } from '../harness/store-types.js';
 import { eventTypes, expectEvents } from './events.js';
-import { withoutRecord } from '../../../src/log/command-record.js';
+import { withoutRecording } from '../../../src/log/command-record.js';
 
 const STREAM = 'north-east';
 
@@ -49,7 +49,7 @@ export const streamsAsState = feature({
             offset,
             at,
             id,
-            meta: withoutRecord(meta),
+            meta: withoutRecording(meta),
             type,
             data,
             position,

@@ -5,7 +5,7 @@ import { difference, sortBy, type Draft, type Entry, type Model } from './model.
 import { attempt, attemptAsync, inTime, Refusal, type Outcome } from './outcome.js';
 import { drawCall, type Call, type Part, type Shared, type Statement } from './part.js';
 import type { Batch, Change, Committed, Row, Store, Tables, Tx } from './store-types.js';
-import { withoutRecord } from '../../../src/log/command-record.js';
+import { withoutRecording } from '../../../src/log/command-record.js';
 
 /** What transactions need of the `World`. */
 interface Context {
@@ -165,7 +165,7 @@ export class Transactions {
         at,
         changes: this.ofTables(changes),
         events: events.map(({ type, data, stream, position }) => ({ type, data, stream, position })),
-        meta: entry.meta && withoutRecord(meta),
+        meta: entry.meta && withoutRecording(meta),
       },
       {
         offset,

@@ -1,7 +1,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { getOwn } from '../../../codecs/values/plain-data.js';
-import type { StoredRecord, StoredRule } from '../../recorded-commands/stored-record.js';
+import type { StoredRecording, StoredRule } from '../../recorded-commands/stored-record.js';
 import type { RecordedRules } from '../targets/recorded-rules.js';
 import { withFields } from '../targets/row-patches.js';
 import { WITHOUT_CODEC } from '../texts/fixed-texts.js';
@@ -29,7 +29,7 @@ export class RecordScrubber {
    *
    * @param isBatchChanged true if values were erased from the rest of its batch, which a replay would bring back
    */
-  record(record: StoredRecord, origin: Origin, isBatchChanged: boolean): StoredRecord {
+  record(record: StoredRecording, origin: Origin, isBatchChanged: boolean): StoredRecording {
     const { offset } = origin;
     const place = { offset, place: 'meta' } as const;
     const context = origin.isOwn || [record.id, record.user, record.input];
@@ -49,11 +49,11 @@ export class RecordScrubber {
     if (isSame && (!isBatchChanged || record.incomplete !== undefined)) return record;
     const erased = { ...record, ...parts, incomplete: 'erased', checksum: undefined, order: undefined };
     const entries = Object.entries(erased).filter(([, part]) => part !== undefined);
-    return Object.fromEntries(entries) as unknown as StoredRecord;
+    return Object.fromEntries(entries) as unknown as StoredRecording;
   }
 
   /** The id is erased as `meta.actor` is, and takes all other fields with it. */
-  #user({ user, userRules }: StoredRecord, origin: Origin, search: (data: unknown) => unknown): Declared {
+  #user({ user, userRules }: StoredRecording, origin: Origin, search: (data: unknown) => unknown): Declared {
     const { actor = ERASED_TEXT } = this.#data.meta({ actor: String(user.id) }, origin);
     const scrubbed = this.#scrubbed({ data: user, rules: userRules }, origin.offset, search);
     const { id = ERASED_TEXT } = scrubbed.data as Row;

@@ -19,7 +19,7 @@ import { changeInline, isInlineName } from '../older-schemas/inline-values.js';
 import { SAME_NAMES, type StoredNames, type StoredTable } from '../older-schemas/stored-names.js';
 import type { UndefinedTables } from './undefined-tables.js';
 import { isFiring } from '../../timers/fire-timer.js';
-import { RECORD, withoutRecord } from '../../../log/command-record.js';
+import { RECORDING, withoutRecording } from '../../../log/command-record.js';
 import { storedRecordOf } from '../../recorded-commands/stored-record.js';
 import { RecordedRules } from '../targets/recorded-rules.js';
 import { RecordScrubber } from './record-scrubber.js';
@@ -116,7 +116,7 @@ export class Scrubber {
   batch(batch: AnyBatch, names = SAME_NAMES): AnyBatch {
     if (batch.offset > this.last) return batch;
     const record = storedRecordOf(batch.meta);
-    const rest = record === undefined ? batch : createBatch({ ...batch, meta: withoutRecord(batch.meta) });
+    const rest = record === undefined ? batch : createBatch({ ...batch, meta: withoutRecording(batch.meta) });
     const origin = this.#originOf(rest, names);
     const scrubbed = this.#batchWithoutRecord(rest, origin, names);
     if (record === undefined) return scrubbed;
@@ -124,7 +124,7 @@ export class Scrubber {
     const erased = this.#records.record(record, origin, scrubbed !== rest && this.findings.changed.has(batch.offset));
     if (erased !== record) this.findings.changed.add(batch.offset);
     else if (scrubbed === rest) return batch;
-    return createBatch({ ...scrubbed, meta: { ...scrubbed.meta, [RECORD]: erased } });
+    return createBatch({ ...scrubbed, meta: { ...scrubbed.meta, [RECORDING]: erased } });
   }
 
   #batchWithoutRecord(batch: AnyBatch, origin: Origin, names: StoredNames): AnyBatch {

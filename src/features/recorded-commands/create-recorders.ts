@@ -1,0 +1,37 @@
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import { checkRuleTable } from '../events/personal-fields.js';
+import { CommandRecorder, type RecorderCommand } from './command-recorder.js';
+import { recordSettings } from './record-options.js';
+
+interface RecordingServer {
+  readonly definitionOf: (table: string) => Pick<TableDefinition, 'primaryKey' | 'shape'> | undefined;
+  readonly onError: (error: unknown) => void;
+}
+
+/**
+ * Checks the option `record` of a server, and returns the recorders by the names of their commands.
+ *
+ * @throws `DefinitionInvalid`
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createRecorders } from 'memoir/internal';
+ *
+ * const greet = { name: 'greet', version: 1, codec: t.string, isBuiltIn: false };
+ * const recorders = createRecorders([greet], true, { definitionOf: () => undefined, onError: console.error });
+ * console.log(recorders.get('greet')?.record('first', { id: 'ada' }, 'hello').input); // hello
+ * ```
+ */
+export function createRecorders(
+  commands: readonly RecorderCommand[],
+  option: unknown,
+  { definitionOf, onError }: RecordingServer,
+): ReadonlyMap<string, CommandRecorder> {
+  const settings = recordSettings(option, onError);
+  const recorders = new Map(commands.map((command) => [command.name, new CommandRecorder(command, settings)]));
+  // Declarations are stored, so a wrong one cannot be corrected afterwards.
+  const ofInputs = [...recorders.values()].flatMap(({ rules = [] }) => rules);
+  for (const rule of [...(settings.userRules ?? []), ...ofInputs]) checkRuleTable(rule, definitionOf(rule.table));
+  return recorders;
+}
