@@ -16,6 +16,7 @@ import { indexes } from './features/indexes.js';
 import { limits } from './features/limits.js';
 import { liveDeltas } from './features/live-deltas.js';
 import { liveQueries } from './features/live-queries.js';
+import { merges } from './features/merges.js';
 import { migrations } from './features/migrations.js';
 import { mirrors } from './features/mirrors.js';
 import { modifyingCaller } from './features/modifying-caller.js';
@@ -53,6 +54,7 @@ export const features = [
   pending,
   asyncTransactions,
   undo,
+  merges,
   erasure,
   projections,
   rebuilds,

@@ -30,5 +30,6 @@ function conflictText(terminal: Terminal, conflict: Preview['conflicts'][number]
     row === undefined
       ? '(no row)'
       : shownText(terminal, Object.fromEntries(fields.map((name) => [name, (row as Row)[name]])));
-  return `${table} ${shownText(terminal, key)} (${kind})  base ${show(base)}, ours ${show(ours)}, theirs ${show(theirs)}`;
+  const versions = `base ${show(base)}, ours ${show(ours)}, theirs ${show(theirs)}`;
+  return `${table} ${shownText(terminal, key)} (${kind})  ${versions}`;
 }

@@ -81,8 +81,8 @@ export interface MergeMethod<S extends Tables, E extends Events> {
    * @param fork an open fork of this store
    * @param options see {@link MergeOptions}
    * @returns the new batch, whose `meta.merges` is the lineage of the fork
-   * @throws (rejects) `Conflict` with the open `conflicts`, or if the fork is already merged; `SchemaIncompatible` if its
-   *   changes have other definitions; and the errors of `transact`
+   * @throws (rejects) `Conflict` with the open `conflicts`, or if the fork is already merged; `SchemaIncompatible` if
+   *   its changes have other definitions; and the errors of `transact`
    */
   merge(
     fork: { readonly origin: Position },

@@ -1,5 +1,5 @@
 /**
- * Strategy: random writes to few rows with a unique key, before and after a fork, with a short or a long history window.
+ * Strategy: random writes to few rows with a unique key, before and after a fork, with a short or long history window.
  *
  * Invariant: merging into an unchanged parent gives the fork's rows, with the changes that the dry run has shown.
  */
