@@ -55,6 +55,7 @@ it('reaches the state of a folder with its deliveries and generated ids', async 
     effects: [mail],
     stateHash: true,
     streamsAsState: ['a'],
+    retain: 'all',
     keep: { batches: 2 },
   });
   await vi.waitFor(() => expect(store.head).toBeGreaterThan(6));

@@ -51,9 +51,8 @@ async function offsetBefore(source: Source, point: string): Promise<number> {
 function forkOf(terminal: Terminal, store: FollowingStore<Tables>, { toPlan }: Program, at: number) {
   const { timers: _, ...definitions } = toPlan;
   const onError = (error: unknown) => terminal.warn(printable(`memoir: ${messageOf(error)}`));
-  // Of the fork's batches, only the events of streams are ever read again.
-  const keep = definitions.events === undefined ? { batches: 1 } : 'all';
-  return store.fork({ ...definitions, at, keep, history: { batches: 1 }, onError });
+  // Nothing reads the past states of this fork.
+  return store.fork({ ...definitions, at, history: { batches: 1 }, onError });
 }
 
 function progressLine(terminal: Terminal): (progress: ReplayProgress) => void {

@@ -74,6 +74,6 @@ export function outcomeOf({ meta, changes }: RecordedBatch): RecordedOutcome {
     ({ table, after }) => after !== undefined && (table === OUTCOMES || table === COMMAND_IDS),
   );
   const { value, refusal } = (stored?.after ?? {}) as { readonly value?: unknown; readonly refusal?: Refusal };
-  if (meta['outcome'] === undefined) return { status: 'accepted', value: cloneData(value) };
+  if ((meta['outcome'] ?? 'accepted') === 'accepted') return { status: 'accepted', value: cloneData(value) };
   return { status: 'rejected', code: meta['code'] as string, ...cloneData(refusal) };
 }
