@@ -44,6 +44,7 @@ import { Releases } from '../codecs/schema-history/releases.js';
 import { TIMERS_TABLE } from '../codecs/schema/timers-schema.js';
 import { timerSettings, type TimerSettings } from '../features/timers/timers-feature.js';
 import { withTimerTable } from '../features/timers/timer-table.js';
+import { copyGraph } from '../codecs/values/copy-graph.js';
 
 /** The checked options of a store with all features, with defaults filled in. */
 export interface FullSettings
@@ -101,8 +102,7 @@ const OPTIONS = [
 export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isReadOnly = false): FullSettings {
   checkOptionNames(options, OPTIONS);
   const core = coreSettings(options);
-  const { snapshot, ...given } = options;
-  const { stateHash = false } = options;
+  const { snapshot, stateHash = false } = options;
   if (typeof stateHash !== 'boolean') throw invalid('stateHash', `must be true or false, got ${show(stateHash)}`);
   if (snapshot !== undefined && !(snapshot instanceof VerifiedSnapshotFile))
     throw invalid('snapshot', `must come from \`await readSnapshot(bytes)\`, got ${show(snapshot)}`);
@@ -115,7 +115,7 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
   return {
     ...core,
     ...defined,
-    options: given,
+    options: copyOptions(options),
     definitions: withHistory(defined.definitions, own, releases),
     releases,
     isReadOnly,
@@ -128,6 +128,20 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
     ...erasureSettings(options),
     purityCheckEvery: purityCheckInterval(options.checkPurity),
     history: historySettings(options.history),
+  };
+}
+
+/** The caller may change its objects later. Definitions are known by their identity, and are not copied. */
+function copyOptions(options: StoreOptions<Tables, Events>): FullSettings['options'] {
+  const { snapshot: _, tables, events, projections, effects, upgrades, codec, ...plain } = options;
+  return {
+    ...copyGraph(plain),
+    ...(codec && { codec }),
+    tables: { ...tables },
+    events: { ...events },
+    projections: [...(projections ?? [])],
+    effects: [...(effects ?? [])],
+    upgrades: [...(upgrades ?? [])],
   };
 }
 

@@ -10,6 +10,7 @@ import { events } from './features/events.js';
 import { expectations } from './features/expectations.js';
 import { expiry } from './features/expiry.js';
 import { followingProjections } from './features/following-projections.js';
+import { forks } from './features/forks.js';
 import { history } from './features/history.js';
 import { ids } from './features/ids.js';
 import { indexes } from './features/indexes.js';
@@ -77,6 +78,7 @@ export const features = [
   retention,
   history,
   dryRuns,
+  forks,
   personalFields,
   mirrors,
   modifyingCaller,

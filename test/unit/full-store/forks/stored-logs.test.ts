@@ -1,0 +1,67 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { expect, it, onTestFinished } from 'vitest';
+
+import { createStore, openStore } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
+import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { accounts, bank, pay } from '../../../support/stores/forked-bank.js';
+
+function newFolder() {
+  const dir = mkdtempSync(join(tmpdir(), 'memoir-forks-'));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  return fileLog({ dir });
+}
+
+function newSharedLog() {
+  const medium = new BlockMedium();
+  return sharedLog(() => Promise.resolve(medium.open()), { name: 'bank' });
+}
+
+it.each([
+  ['a folder', newFolder],
+  ['a shared log', newSharedLog],
+])('forks %s outside the window, and saves the fork with its history', async (_, newLog) => {
+  await using store = await openStore({ ...bank, log: newLog(), keep: { batches: 1 }, retain: 'all' });
+  const hashes = [];
+  for (const cents of [1, 2, 3, 4, 5]) {
+    await store.transact(pay('ada', cents), { id: `${cents}` });
+    hashes.push(store.stateHash());
+    if (cents === 2) await store.saveSnapshot();
+  }
+  const fork = await store.fork({ at: 3 });
+  expect(fork.stateHash()).toBe(hashes[2]);
+  fork.transact(pay('ada', 9));
+  expect((await fork.historyAsync('accounts', 'ada')).map(({ after }) => after?.cents)).toEqual([1, 3, 6, 15]);
+  const events = [...(await fork.streamAsync('ada')).read()];
+  expect(events.map(({ data }) => data.cents)).toEqual([1, 2, 3, 9]);
+
+  const log = newFolder();
+  await fork.save(log);
+  await expect(fork.save(log)).rejects.toMatchObject({ code: 'LogNotEmpty' });
+  await using saved = await openStore({ ...bank, log });
+  expect(saved.stateHash()).toBe(fork.stateHash());
+  expect([...saved.stream('ada').read()]).toEqual(events);
+});
+
+it('has the past rows of tables that the parent does not define', async () => {
+  const log = newFolder();
+  const tables = { accounts, others: accounts };
+  await using writer = await openStore({ tables, log, stateHash: true });
+  for (const cents of [1, 2]) await writer.transact((tx) => tx.others.put({ id: 'a', owner: '', cents }));
+  await using reader = await openStore({ tables: { accounts }, log, readOnly: true });
+  expect((await reader.fork({ at: 1, stateHash: true })).stateHash()).toBe(writer.stateHash(1));
+  expect((await reader.fork({ at: 1, tables })).now().others.get('a')?.cents).toBe(1);
+});
+
+it('saves what is retained', async () => {
+  const store = createStore({ ...bank, keep: { batches: 1 } });
+  for (const cents of [1, 2, 3]) store.transact(pay('ada', cents));
+  const log = newFolder();
+  await (await store.fork()).save(log);
+  await using saved = await openStore({ ...bank, log });
+  expect([saved.stateHash(), saved.asOf(2).accounts.get('ada')?.cents]).toEqual([store.stateHash(), 3]);
+});
