@@ -158,7 +158,7 @@ describe('merge refuses', () => {
     const { store, fork } = await forked();
     for (const other of [undefined, store, (await forked()).fork, await fork.fork()])
       await expect(store.merge(other as never)).rejects.toMatchObject({ code: 'OptionInvalid' });
-    await fork.close();
+    fork.close();
     await expect(store.merge(fork)).rejects.toMatchObject({ code: 'StoreClosed' });
   });
 
