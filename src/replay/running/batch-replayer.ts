@@ -125,7 +125,7 @@ function acceptedMeta({ code: _code, outcome: _outcome, ...meta }: Meta, rerun: 
   return { ...(user && { actor: String(user.id) }), ...meta, ...('index' in meta && { outcome: 'accepted' }) };
 }
 
-function rejectedMeta({ actor: _, ...meta }: Meta, code: string): Meta {
+function rejectedMeta({ actor: _actor, ...meta }: Meta, code: string): Meta {
   return { ...meta, code, outcome: 'rejected' };
 }
 

@@ -37,7 +37,7 @@ export class OriginalNumbers {
       let next = last.original;
       if (next > Number(getOwn(sequences, name) ?? 0) || detour?.spares.has(next) === true) {
         next = Math.max(next, last.highest + 1, (this.#newest().get(name) ?? 0) + 1);
-        getOrInsert(this.#detours, name, () => ({ original: stored, spares: new Set() })).spares.add(next);
+        getOrInsert(this.#detours, name, () => ({ original: stored, spares: new Set<number>() })).spares.add(next);
       }
       last.highest = Math.max(last.highest, next);
       tx.recordSequence(name, last.highest);

@@ -41,7 +41,7 @@ export class ReplayTarget {
     this.#limits?.adopt();
     const batch = this.#transact(original, meta, (facade) => {
       const tx = PublicTransaction.openOf(facade);
-      // A command may get or return a page token of the store.
+      // A command may return a page token, which names the log.
       Object.assign(tx, { lineage: link.parent.settings.machine?.lineage ?? link.parent.log.lineage });
       const result = body(facade);
       parts.settings.outbox?.skip(tx);

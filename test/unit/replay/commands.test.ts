@@ -66,6 +66,14 @@ describe('changed handlers', () => {
     expect(await replay(store, { onto, commands })).toMatchObject({ differences: [], rows: [{ key: 'own' }] });
   });
 
+  it('returns the page tokens of the store', async () => {
+    const page = command(t.null, (tx) => tx.accounts.page({ limit: 1 }));
+    const { store, send } = recordedShop({}, { commands: { ...commands, page } });
+    for (const id of ['a', 'b', 'c']) await send('open', id);
+    await send('page');
+    expect((await replayed(store, { page })).report.verdict).toBe('same');
+  });
+
   it.each([
     [() => 7, { value: 7 }],
     [() => JSON.parse('{'), { code: 'CommandFailed' }],
@@ -169,12 +177,12 @@ describe('a state machine', () => {
     );
     const fsm = createFsm({ tables, events, commands: { ...commands, roll }, streamsAsState: ['a'] });
     const entries: { index: number; term: number; data: Uint8Array }[] = [];
-    const propose = async (data: Uint8Array) => {
+    const propose = (data: Uint8Array) => {
       entries.push({ index: 2 * entries.length + 1, term: 1, data });
-      return fsm.apply(entries.at(-1)!);
+      return Promise.resolve(fsm.apply(entries.at(-1)!));
     };
     for (const data of [...fsm.setupEntries(), fsm.encode('roll', 'a'), fsm.encode('roll', 'a')]) await propose(data);
-    const post = poster(serve(fsm, { commands, propose, authenticate } as never));
+    const post = poster(serve(fsm, { commands, propose, authenticate }));
     const inputs = Object.entries({ add: { id: 'a', amount: 5 }, order: 'banned', remind: 'x', pay: 'no number' });
     const calls = inputs.map(([name, input]) => ({ name, input }));
     await post(queue(1, calls));
