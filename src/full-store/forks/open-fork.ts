@@ -31,7 +31,7 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 
 /** Implements `fork`. */
 export async function openFork(parent: FullParts, options: ForkOptions): Promise<ForkStore> {
-  if (!isPlainObject(options as unknown))
+  if (!isPlainObject(options))
     throw new MemoirError('OptionInvalid', `fork needs options such as { at }, got ${show(options)}`);
   parent.transactions.checkNotNested();
   while (parent.erasures.isRunning) await parent.erasures.whenIdle();
