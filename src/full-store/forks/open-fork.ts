@@ -28,6 +28,8 @@ import { ForkWriter } from './fork-writer.js';
 import { ParentArchive } from './parent-archive.js';
 import { wholeStateAt } from './whole-state.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { refuseOutdated } from '../../features/derived-tables/build/projection-versions.js';
+import { canBuild } from '../../features/derived-tables/new-build.js';
 
 /** Implements `fork`. */
 export async function openFork(parent: FullParts, options: ForkOptions): Promise<ForkStore> {
@@ -120,6 +122,8 @@ async function bringUpToRelease(parts: FullParts, writer: ForkWriter, image: Ver
     await checkReferencesInSlices(engine, settings);
   }
   settings.releases?.open();
+  const unbuildable = settings.projections.filter((projection) => !canBuild(parts, writer, projection));
+  refuseOutdated(unbuildable, parts.metadata.sequences);
   await new ProjectionRebuilder(parts, writer).rebuildStale();
   prepareForWrites(parts);
   if (settings.machine !== undefined) new LoggedLimits(parts).adopt();

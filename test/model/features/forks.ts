@@ -45,7 +45,8 @@ export const forks = feature({
               const outcome = await attemptAsync(() => parent.fork({ at }));
               // Old rows may not fit an index that was added since, and a rebuild may need batches that are gone.
               if (outcome.code === 'UniqueViolation' && at < model.head && world.features.has('indexes')) continue;
-              if (outcome.code === 'ProjectionStale' && at < world.derivedFrom) continue;
+              const mayBeStale = at < world.derivedFrom || (at < model.head && world.features.has('rebuilds'));
+              if (outcome.code === 'ProjectionStale' && mayBeStale && parent.retainedFrom > 1) continue;
               expectMatch('the outcome of forking', outcome.code && outcome, undefined);
               const fork = outcome.value as unknown as Store;
               await checkOrigin(fork, parent, at);
