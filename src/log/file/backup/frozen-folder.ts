@@ -33,7 +33,7 @@ export async function withFrozenFolder<A>(
     const dir = await contentsFolder(disk, root);
     // Before the entries, so that no consumer is ahead of them.
     const positions = await filePositionStore(disk, dir).load();
-    const files = new OpenFiles(disk, dir);
+    const files = new PinnedFiles(disk, dir);
     try {
       if ((await files.openAll(first)) && dir === (await contentsFolder(disk, root))) {
         const log = await followFileLog({ ...host, disk: files.asDisk() }, dir);
@@ -51,7 +51,7 @@ export async function withFrozenFolder<A>(
   throw new MemoirError('LogRefused', `the files of ${path} are being replaced: ${advice}`, { file: path });
 }
 
-class OpenFiles {
+class PinnedFiles {
   readonly #disk: Disk;
   readonly #dir: string;
   readonly #byName = new Map<string, DiskFile>();
