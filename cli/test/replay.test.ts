@@ -3,9 +3,10 @@ import { fileLog } from 'memoir/log/file';
 import { replay } from 'memoir/replay';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { commands, events, modulePath, sender, tables } from '../../test/support/servers/recorded-shop.js';
+import { commands, events, sender, tables } from '../../test/support/servers/recorded-shop.js';
 import { memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
 import * as next from './support/next-shop.js';
+import { modulePath } from './support/shop-store.js';
 import * as tasks from './support/task-store.js';
 
 const DAY_MS = 86_400_000;
@@ -71,6 +72,6 @@ it('passes an upgrade and a new projection in the range', async () => {
   await using upgraded = await openStore({ ...definitions, log: fileLog({ dir }) });
   const ended = await memoir('replay', dir, '--definitions', next.modulePath, '--from', '6', '--json');
   expect(valuesIn(ended)).toMatchObject([
-    { to: upgraded.head, counts: { different: 1, differentBatches: 0, rows: 1 } },
+    { to: upgraded.head, counts: { different: 1, differentBatches: 0, rows: 3 } },
   ]);
 });

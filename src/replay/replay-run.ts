@@ -13,7 +13,7 @@ import { Comparison, sameOutcome } from './report/comparison.js';
 import { Tally } from './report/tally.js';
 import { BatchReplayer, COMMITTED, copiedMeta, type Replayed } from './running/batch-replayer.js';
 import { MissingStreams, OldStreams } from './running/old-streams.js';
-import { programChanges } from './running/program-changes.js';
+import { isProjectionTable, programChanges } from './running/program-changes.js';
 import type { ReplayTarget } from './running/replay-target.js';
 import type { Obstacle, Rerun } from './sources/command-source.js';
 
@@ -117,7 +117,9 @@ export class ReplayRun {
   async #differentRows(): Promise<readonly AnyChange[]> {
     const { link, onto, signal } = this.#settings;
     const { changes } = await readFork(link, { origin: onto.origin.offset, withEvents: false, signal });
-    return programChanges(link.parts, { changes, at: link.parts.log.lastAt }).filter(
+    const { parts } = link;
+    const folded = changes.filter(({ table }) => isProjectionTable(parts, table));
+    return [...programChanges(parts, { changes, at: parts.log.lastAt }), ...folded].filter(
       ({ table, before, after }) => !this.#comparison.sameRow(table, before, after),
     );
   }

@@ -51,7 +51,8 @@ export function* batchToUndo({ retained, metadata }: FullParts, offset: number, 
   return { batch, isPartial: metadata.partial.has(offset) };
 }
 
-function isCounter(sequence: string): boolean {
+/** True for the sequences of `nextId`, and for the serial numbers of timers. */
+export function isCounter(sequence: string): boolean {
   return sequence === TIMERS_SEQUENCE || !sequence.startsWith(RESERVED_PREFIX);
 }
 

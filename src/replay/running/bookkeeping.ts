@@ -9,7 +9,7 @@ import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
 import { SESSION_TABLES } from '../../protocol/session-table-names.js';
 import { upgradeSequence, UPGRADES_BASE } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
-import { isCounter } from './original-numbers.js';
+import { isCounter } from '../../full-store/forks/past-metadata.js';
 
 /** They keep what clients were really told and what was really sent, so that a saved fork does nothing twice. */
 const COPIED_TABLES = new Set([...SESSION_TABLES, DELIVERIES_TABLE, EFFECTS_TABLE]);

@@ -1,11 +1,9 @@
 // Later commands name rows by the ids that `nextId` gave in the store. So a command gets the numbers that it got then,
 // whatever the commands before it do now. If it needs more, it gets spare ones, above all that the store has used.
 
-import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { getOrInsert } from '../../platform/maps.js';
 import { getOwn } from '../../codecs/values/plain-data.js';
-import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 
 /** A sequence that has given out spare numbers, so that its value in the fork is ahead. */
@@ -53,9 +51,4 @@ export class OriginalNumbers {
       if (detour.original >= (fork.get(name) ?? 0)) this.#detours.delete(name);
     }
   }
-}
-
-/** True for the sequences of `nextId`, and for the serial numbers of timers. */
-export function isCounter(name: string): boolean {
-  return !name.startsWith(RESERVED_PREFIX) || name === TIMERS_SEQUENCE;
 }

@@ -11,6 +11,12 @@ function isProgramTable({ engine, settings }: FullParts, table: string): boolean
   return table === TIMERS_TABLE || !settings.derivedTables.has(table);
 }
 
+/** False for the tables in which a ready-made fold keeps its intermediate results, such as `totals.sums`. */
+export function isProjectionTable({ settings }: FullParts, table: string): boolean {
+  const owner = settings.projections.find(({ tables }) => tables.has(table));
+  return owner !== undefined && !(owner.tables.has(owner.name) && table.startsWith(`${owner.name}.`));
+}
+
 /** The changes that the program has made in a batch. The fork folds its own projections and expires its own rows. */
 export function programChanges(parts: FullParts, batch: Pick<AnyBatch, 'changes' | 'at'>): readonly AnyChange[] {
   const changes = batch.changes.filter(({ table }) => isProgramTable(parts, table));

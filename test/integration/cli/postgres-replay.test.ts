@@ -3,8 +3,9 @@ import { postgresLog } from 'memoir/log/postgres';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { memoir, valuesIn } from '../../../cli/test/support/memoir.js';
+import { modulePath } from '../../../cli/test/support/shop-store.js';
 import { PostgresServer, sql } from '../../support/databases/postgres-server.js';
-import { events, modulePath, sender, tables } from '../../support/servers/recorded-shop.js';
+import { events, sender, tables } from '../../support/servers/recorded-shop.js';
 
 it('replays commands that read old streams from PostgreSQL, with a role that may only select', async () => {
   const server = await PostgresServer.start();

@@ -46,8 +46,6 @@ export const commands = {
   }),
 };
 
-export const modulePath = import.meta.filename;
-
 /** Serves a store with recording, and returns a function that sends one command. */
 export function sender(store: object, options: object = {}) {
   const authenticate = () => ({ user: { id: 'ada', role: 'clerk', team: 'red' } });

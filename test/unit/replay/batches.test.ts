@@ -1,9 +1,9 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { schedule } from '../../../src/entries/index.js';
+import { createStore, projection, schedule, table } from '../../../src/entries/index.js';
 import { replay } from '../../../src/entries/replay.js';
-import { command, commands, recordedShop } from '../../support/servers/recorded-shop.js';
+import { command, commands, events, recordedShop, tables } from '../../support/servers/recorded-shop.js';
 import { doubling, replayed, withDeposits } from '../../support/servers/replayed-shop.js';
 
 describe('other batches', () => {
@@ -111,5 +111,29 @@ describe('a replay', () => {
     await expect(replay(recordedShop().store, { onto, commands })).rejects.toMatchObject({ path: 'onto' });
     await expect(replay(store, { onto, commands, to: 0 })).rejects.toMatchObject({ path: 'to' });
     await expect(replay(store, { onto, commands, to: 9 })).rejects.toMatchObject({ code: 'OffsetInFuture' });
+  });
+});
+
+describe('projections', () => {
+  const counts = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' });
+  const counting = (step: number, version = 1) =>
+    projection({
+      name: 'counts',
+      version,
+      sources: { accounts: tables.accounts },
+      tables: { counts },
+      on: { changes: { accounts: (tx, { key }) => void tx.counts.put({ id: key, n: step }) } },
+    });
+
+  it.each([
+    ['the same fold', counting(1), []],
+    ['another fold', counting(2), [{ table: 'counts', before: { n: 1 }, after: { n: 2 } }]],
+    ['another fold with a new version', counting(2, 2), []],
+  ])('compares the final rows of %s', async (_, next, rows) => {
+    const definitions = { tables, events };
+    using store = createStore({ ...definitions, projections: [counting(1)] });
+    store.transact((tx) => tx.accounts.insert({ id: 'a', owner: '', balance: 0 }));
+    const onto = await store.fork({ ...definitions, at: 0, projections: [next] });
+    expect((await replay(store, { onto, commands })).rows).toMatchObject(rows);
   });
 });
