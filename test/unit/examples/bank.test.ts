@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { account, Rejection } from '../../../examples/bank/account.js';
 import { createBank, runCommand, transfer } from '../../../examples/bank/bank.js';
+import { runIncident } from '../../../examples/bank/incident.js';
 import { runDemo } from '../../../examples/bank/main.js';
 import { runYears } from '../../../examples/bank/years.js';
 import { specificationOf } from '../../../src/entries/testing.js';
@@ -72,6 +73,19 @@ describe('a bank', () => {
       'ada: batch 1 Opened 0 → 0',
       'ada: batch 2 Deposited 500 → 500',
       'ada: batch 3003 Withdrawn 200 → 300',
+    ]);
+  });
+
+  it('corrects wrong fees, and keeps what customers have done since', async () => {
+    const lines: string[] = [];
+    await runIncident((line) => lines.push(line));
+    expect(lines).toEqual([
+      'alarm: fees 10, 200, 300; ada 6790, bob 7200',
+      'the first wrong fee is in batch 4, a command of ada',
+      '2 of 3 commands differ with the right fee',
+      'ada gets 180 back',
+      'bob gets 270 back',
+      'corrected in batch 8: fees 10, 20, 30, 5; ada 6465, bob 7470',
     ]);
   });
 
