@@ -6,7 +6,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { commands, events, sender, tables } from '../../test/support/servers/recorded-shop.js';
 import { memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
 import * as next from './support/next-shop.js';
-import { modulePath } from './support/shop-store.js';
+import { modulePath } from './support/recorded-store.js';
 import * as tasks from './support/task-store.js';
 
 const DAY_MS = 86_400_000;

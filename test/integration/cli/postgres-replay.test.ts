@@ -3,7 +3,7 @@ import { postgresLog } from 'memoir/log/postgres';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { memoir, valuesIn } from '../../../cli/test/support/memoir.js';
-import { modulePath } from '../../../cli/test/support/shop-store.js';
+import { modulePath } from '../../../cli/test/support/recorded-store.js';
 import { PostgresServer, sql } from '../../support/databases/postgres-server.js';
 import { events, sender, tables } from '../../support/servers/recorded-shop.js';
 
