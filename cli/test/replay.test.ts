@@ -48,6 +48,8 @@ it('prints only what the handlers of a release with other definitions do differe
   expect(out).toContain('commands  5 replayed, 1 different, 0 merged');
   expect(out).toContain('update accounts "b\\u009b"  level: 1 → 2');
   expect(out).not.toContain('plans');
+  const rest = await memoir('replay', dir, '--definitions', next.modulePath, '--from', '2', '--exclude', '5', '6');
+  expect(rest).toMatchObject({ code: 0, out: expect.stringContaining('3 replayed, 0 different, 2 merged') });
 });
 
 it('reaches the state of a folder with its deliveries and generated ids', async () => {

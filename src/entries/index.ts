@@ -154,7 +154,13 @@ export type { Delivery, StoreEffects } from '../features/effects/control-types.j
 export type { EffectStats } from '../features/effects/outbox-reader.js';
 export type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
 export type { UndoOptions, UndoRange, Undone } from '../features/undo/undo-types.js';
-export type { MergeConflict, MergeOptions, MergePreview, ResolveConflict } from '../features/merge/merge-types.js';
+export type {
+  MergeConflict,
+  MergeOptions,
+  MergePreview,
+  ReplayWarning,
+  ResolveConflict,
+} from '../features/merge/merge-types.js';
 export type { PersonalFields } from '../features/events/personal-fields.js';
 export type { EraseOptions, ErasedRow, ErasureDoubt, ErasureReceipt } from '../features/erasure/erasure-types.js';
 export type { Replica, ReplicaOptions, ReplicaSource } from '../full-store/types/replica.js';

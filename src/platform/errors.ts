@@ -40,6 +40,7 @@ export interface ErrorFields {
     | 'RowsChanged'
     | 'MergeConflict'
     | 'AlreadyMerged'
+    | 'ReplayWarning'
     | 'ExpiredRowStuck'
     | 'EffectFailed'
     | 'TimerParked'

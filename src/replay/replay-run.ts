@@ -6,11 +6,13 @@ import { handOutBatch } from '../log/hand-out.js';
 import { MemoirError } from '../platform/errors.js';
 import { slicedPacer } from '../platform/pacer.js';
 import { platform } from '../platform/platform.js';
+import { refusePromise } from '../platform/promises.js';
 import { runSteps, settled, type Steps } from '../platform/steps.js';
 import { invalidOption, type ReplaySettings } from './replay-settings.js';
 import type { ReplayDifference, ReplayReport } from './replay-types.js';
 import { Comparison, sameOutcome } from './report/comparison.js';
 import { Tally } from './report/tally.js';
+import { Warnings } from './report/warnings.js';
 import { BatchReplayer, COMMITTED, copiedMeta, type Replayed } from './running/batch-replayer.js';
 import { MissingStreams, OldStreams } from './running/old-streams.js';
 import { isProjectionTable, programChanges } from './running/program-changes.js';
@@ -24,14 +26,17 @@ export class ReplayRun {
   readonly #replayer: BatchReplayer;
   readonly #comparison: Comparison;
   readonly #tally: Tally;
+  readonly #warnings: Warnings;
 
   constructor(target: ReplayTarget, settings: ReplaySettings) {
-    const { resolve, signal, ignore, listMax } = settings;
+    const { resolve, signal, ignore, listMax, idGap = 0, onto } = settings;
+    target.numbers.gap = idGap;
     this.#settings = settings;
     this.#streams = new OldStreams(target.parts, signal);
     this.#replayer = new BatchReplayer(target, this.#streams, resolve as never);
     this.#comparison = new Comparison(ignore);
     this.#tally = new Tally(listMax);
+    this.#warnings = new Warnings(target, onto.origin.offset);
   }
 
   async run(): Promise<ReplayReport<Tables>> {
@@ -55,10 +60,11 @@ export class ReplayRun {
       const difference = yield* this.#repeat(yield* batches.at(offset));
       if (difference === undefined) continue;
       this.#tally.addDifference(difference);
+      this.#warnings.checkDifference(offset);
       if (onDifference !== undefined) yield* settled(onDifference(cloneData(difference)));
     }
     tellProgress();
-    return this.#tally.report(from, to, yield* settled(this.#differentRows()));
+    return { ...this.#tally.report(from, to, yield* settled(this.#differentRows())), warnings: [...link.warnings] };
   }
 
   *#lastOffset(): Steps<number> {
@@ -73,7 +79,9 @@ export class ReplayRun {
 
   *#repeat(original: AnyBatch): Steps<ReplayDifference<Tables> | undefined> {
     const found = yield* settled(this.#settings.source.commandOf(original));
+    this.#warnings.checkBatch(original);
     if (found === undefined || 'reason' in found) return this.#merge(original, found);
+    if (this.#isExcluded(original)) return this.#merge(original, { name: found.name, reason: 'excluded' });
     let result = this.#replayer.run(original, found);
     while (result instanceof MissingStreams) {
       yield this.#streams.load(result);
@@ -85,9 +93,19 @@ export class ReplayRun {
     return this.#compare(original, result, found);
   }
 
+  #isExcluded(batch: AnyBatch): boolean {
+    const isExcluded = this.#settings.exclude?.(this.#handOut(batch) as never) ?? false;
+    refusePromise('exclude', isExcluded);
+    return isExcluded;
+  }
+
+  /** Callbacks must not be able to change the log. */
+  #handOut(batch: AnyBatch): AnyBatch {
+    return handOutBatch(batch, this.#settings.link.parts.settings.development);
+  }
+
   #merge(original: AnyBatch, obstacle: Obstacle | undefined): ReplayDifference<Tables> | undefined {
-    // `resolve` gets the batch, and must not be able to change the log.
-    const result = this.#replayer.merge(handOutBatch(original, this.#settings.link.parts.settings.development));
+    const result = this.#replayer.merge(this.#handOut(original));
     if (obstacle !== undefined) this.#tally.addMerged({ offset: original.offset, ...obstacle });
     return result && this.#compare(original, result);
   }

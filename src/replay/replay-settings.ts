@@ -26,6 +26,8 @@ const OPTIONS = [
   'to',
   'entries',
   'ignore',
+  'exclude',
+  'idGap',
   'resolve',
   'listMax',
   'onDifference',
@@ -36,13 +38,26 @@ const OPTIONS = [
 /** @throws `OptionInvalid`, `DefinitionInvalid`, `StoreClosed` */
 export function replaySettings(store: unknown, options: Options): ReplaySettings {
   checkOptions('replay', options, OPTIONS);
-  const { onto, to = 0, ignore = [], listMax = 100, resolve, onDifference, onProgress, signal } = options;
+  const {
+    onto,
+    to = 0,
+    ignore = [],
+    listMax = 100,
+    idGap = 0,
+    exclude,
+    resolve,
+    onDifference,
+    onProgress,
+    signal,
+  } = options;
   const link = linkOf(store, onto);
-  checkTypes('function', { resolve, onDifference, onProgress });
+  checkTypes('function', { exclude, resolve, onDifference, onProgress });
   if (!Number.isSafeInteger(to instanceof Date ? to.getTime() : to))
     throw invalidOption('to', `must be an offset or a valid Date, got ${show(to)}`);
   if (listMax !== Infinity && !(Number.isInteger(listMax) && listMax >= 0))
     throw invalidOption('listMax', `must be a whole number from 0, got ${show(listMax)}`);
+  if (!Number.isInteger(idGap) || idGap < 0 || idGap > 1e12)
+    throw invalidOption('idGap', `must be a whole number from 0 to 1e12, got ${show(idGap)}`);
   if (signal !== undefined && !('aborted' in Object(signal)))
     throw invalidOption('signal', `must be an AbortSignal, got ${show(signal)}`);
   checkIgnored(link.parts, ignore);

@@ -11,6 +11,7 @@ import type {
   Meta,
   NoEvents,
   RecordedOutcome,
+  ReplayWarning,
   ResolveConflict,
   Tables,
 } from '../entries/index.js';
@@ -29,6 +30,10 @@ export interface ReplayOptions<S extends Tables, E extends EventSchemas = NoEven
   readonly entries?: Iterable<Entry> | AsyncIterable<Entry>;
   /** What is meant to differ, and is not compared: tables, event types and their fields, such as `orders.total`. */
   readonly ignore?: readonly string[];
+  /** Returns true for the batch of a command that must not run again. Its original changes are merged. */
+  readonly exclude?: (batch: Batch<S, E>) => boolean;
+  /** How many numbers of `nextId` the store can draw before it reaches those that the replay adds; 0 by default. */
+  readonly idGap?: number;
   /**
    * Decides a conflict between the fork (`ours`) and a batch that is merged (`theirs`), as in `merge`. Without a
    * decision, the values of the batch win, and the conflict is reported.
@@ -56,7 +61,7 @@ export interface CommandCounts {
 
 /** The totals of a replay. */
 export interface ReplayCounts extends CommandCounts {
-  /** The merged commands whose name or version is not among `commands`. A server would refuse them. */
+  /** The merged commands whose name, version or input `commands` cannot read. */
   readonly unsupported: number;
   /** The merged batches, with or without a command, that had conflicts or did something else in the fork. */
   readonly differentBatches: number;
@@ -88,6 +93,8 @@ export interface ReplayReport<S extends Tables, E extends EventSchemas = NoEvent
   readonly merged: readonly MergedCommand[];
   /** The difference of the final states: `before` is the row of the store at `to`, and `after` that of the fork. */
   readonly rows: readonly Change<S>[];
+  /** The first of each kind, in all replays onto this fork. */
+  readonly warnings: readonly ReplayWarning[];
 }
 
 /** Something as it was in the store, and as it is in the fork. */
@@ -128,9 +135,18 @@ export type ChangeDifference<S extends Tables> = OriginalAndReplayed<Change<S> |
 /**
  * Why a command could not run again, besides an incomplete record. `unrecorded`: its batch has no record. `user`: its
  * handler reads a field of the user that was not recorded. `history`: it reads events that are no longer retained.
- * `removed`: `commands` lacks its name. `version`: no upcast reads its input.
+ * `removed`: `commands` lacks its name. `version`: no upcast reads its input. `input`: that no longer fits the schema
+ * of its version. `excluded`: by the option `exclude`.
  */
-export type MergedReason = IncompleteReason | 'unrecorded' | 'user' | 'history' | 'removed' | 'version';
+export type MergedReason =
+  | IncompleteReason
+  | 'unrecorded'
+  | 'user'
+  | 'history'
+  | 'removed'
+  | 'version'
+  | 'input'
+  | 'excluded';
 
 /** A command that could not run again. Its original changes were merged into the fork. */
 export interface MergedCommand {

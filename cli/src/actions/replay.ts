@@ -14,6 +14,7 @@ interface Options extends SourceOptions {
   readonly from?: string;
   readonly to?: string;
   readonly ignore?: readonly string[];
+  readonly exclude?: readonly number[];
   readonly limit: number;
   readonly json?: boolean;
 }
@@ -35,7 +36,9 @@ export async function runReplay(terminal: Terminal, data: string, options: Optio
   const report = await source.reading(async (store) => {
     const onto = await forkOf(terminal, store, program, start ?? store.retainedFrom - 1);
     const onProgress = progressLine(terminal);
-    return replay(store, { onto, commands, to: end ?? store.head, ignore, listMax, onProgress });
+    const excluded = new Set(options.exclude);
+    const exclude = ({ offset }: { readonly offset: number }) => excluded.has(offset);
+    return replay(store, { onto, commands, to: end ?? store.head, ignore, exclude, listMax, onProgress });
   });
   await terminal.write(json ? `${JSON.stringify(encodePlain(report))}\n` : replayText(terminal, report));
   checkVerdict(report);

@@ -27,3 +27,8 @@ export function examples(all: Readonly<Record<string, string>>): string {
   const lines = Object.entries(all).map(([what, command]) => `  # ${what}\n  ${command}`);
   return `\nExamples:\n${lines.join('\n\n')}`;
 }
+
+export function parseOffset(text: string): number {
+  if (!/^[1-9]\d{0,15}$/.test(text)) throw new InvalidArgumentError('It must be the number of a batch.');
+  return Number(text);
+}

@@ -8,7 +8,9 @@ import { shownText } from './text-table.js';
 const REASONS: Readonly<Record<MergedReason, string>> = {
   builtIn: 'it is an undo or a redo',
   erased: 'an erasure has changed its record',
+  excluded: 'it was excluded',
   history: 'it reads events that are no longer retained',
+  input: 'its recorded input does not fit the new schema: give the command a new version, and an upcast',
   omitted: 'a part of its input was left out',
   removed: 'the release does not have this command',
   unread: 'the server refused it before its handler ran',
@@ -23,7 +25,7 @@ const PER_BATCH_MAX = 10;
 
 /** The report of a replay, for people. */
 export function replayText(terminal: Terminal, report: ReplayReport<Tables, Events>): string {
-  const { from, to, counts, commands, differences, merged, rows } = report;
+  const { from, to, counts, commands, differences, merged, rows, warnings } = report;
   const lines = [
     ...section(
       'Differences',
@@ -35,6 +37,11 @@ export function replayText(terminal: Terminal, report: ReplayReport<Tables, Even
       'From the original state to the replayed one',
       rows.map((change) => [changeText(terminal, change as AnyChange)]),
       counts.rows,
+    ),
+    ...section(
+      'Warnings',
+      warnings.map(({ message }) => [message]),
+      warnings.length,
     ),
     `batches   ${from > to ? 'none' : `${from} to ${to}`}`,
     `commands  ${countsText(counts)}`,

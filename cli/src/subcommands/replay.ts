@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { countOption, examples, jsonOption } from '../options/command-options.js';
+import { countOption, examples, jsonOption, parseOffset } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function replayCommand(terminal: Terminal): Command {
@@ -12,6 +12,7 @@ export function replayCommand(terminal: Terminal): Command {
     .option('--from <point>', 'the first batch: an offset, a time, today or yesterday (default: the oldest)')
     .option('--to <point>', 'the last batch (default: the newest)')
     .option('--ignore <names...>', 'tables, event types and fields that are meant to differ')
+    .option('--exclude <offsets...>', 'batches whose commands must not run again', addOffset)
     .addOption(countOption('--limit <count>', 'the most items to print of each list').default(20))
     .addOption(jsonOption())
     .addHelpText(
@@ -23,4 +24,8 @@ export function replayCommand(terminal: Terminal): Command {
       }),
     )
     .action(lazyAction(terminal, async () => (await import('../actions/replay.js')).runReplay));
+}
+
+function addOffset(text: string, earlier: readonly number[] = []): readonly number[] {
+  return [...earlier, parseOffset(text)];
 }

@@ -1,7 +1,7 @@
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, Option } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { controlOption, examples, jsonOption } from '../options/command-options.js';
+import { controlOption, examples, jsonOption, parseOffset } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function undoCommand(terminal: Terminal): Command {
@@ -35,9 +35,4 @@ export function undoCommand(terminal: Terminal): Command {
       }),
     )
     .action(lazyAction(terminal, async () => (await import('../actions/undo.js')).runUndo));
-}
-
-function parseOffset(text: string): number {
-  if (!/^[1-9]\d{0,15}$/.test(text)) throw new InvalidArgumentError('It must be the number of a batch.');
-  return Number(text);
 }

@@ -2,6 +2,7 @@ import type { BatchReader } from '../../log/archive.js';
 import type { Abort } from '../../platform/abort.js';
 import type { Pacer } from '../../platform/pacer.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
+import type { ReplayWarning } from './merge-types.js';
 
 /** The key of the `ForkLink` of a fork. */
 export const FORK_LINK = Symbol.for('memoir.forkLink');
@@ -17,6 +18,9 @@ export interface ForkLink<Parts = EncodingParts> {
   base: number;
   /** The fork's own head when `base` was set. */
   headAtBase: number;
+  readonly sequencesAtOrigin: ReadonlyMap<string, number>;
+  /** Those of all its replays. */
+  readonly warnings: ReplayWarning[];
   /** Call after each wait. @throws `StoreClosed`; `LineageChanged` if the fork was restored */
   check(): void;
   /** Reads the parent's batches, also those after the origin, under the fork's definitions. */

@@ -28,6 +28,7 @@ interface AnyMergeOptions {
   readonly resolve?: AnyResolve;
   readonly events?: boolean;
   readonly timers?: boolean;
+  readonly ignoreWarnings?: unknown;
   readonly dryRun?: boolean;
   readonly meta?: unknown;
   readonly id?: string;
@@ -50,28 +51,32 @@ export async function mergeFork(
   fork: AnyFork,
   options: AnyMergeOptions,
 ): Promise<unknown> {
-  checkOptions('merge', options, ['resolve', 'events', 'timers', 'dryRun', 'meta', 'id', 'signal']);
+  checkOptions('merge', options, ['resolve', 'events', 'timers', 'ignoreWarnings', 'dryRun', 'meta', 'id', 'signal']);
   const { resolve, events = false, timers = false, dryRun = false, meta = {}, signal } = options;
   checkTypes('function', { resolve });
   checkTypes('boolean', { events, timers, dryRun });
   const link = linkOf(fork, parts);
   const theirs = ofProgram(link, await readFork(link, { origin: fork.origin.offset, withEvents: events, signal }));
   checkDefinitions(link, theirs);
+  const warnings = warningErrors(link, options);
 
   const attempts = attemptsByFork.get(fork) ?? { ids: [] };
   attemptsByFork.set(fork, attempts);
   const { lineage } = link.parts.log;
   const { id = `merge ${lineage} ${attempts.ids.length}` } = options;
   const { changes, finish } = writesOf(theirs, timers);
+  const about = { merges: lineage, ...(link.base > fork.origin.offset && { replayedTo: link.base }) };
   const merge: Merge = {
     refusal: 'the fork cannot be merged',
     resolve,
     changes(tx) {
       checkMergeable(link, attempts);
+      if (dryRun) tx.violations.push(...warnings);
+      else if (warnings[0] !== undefined) throw warnings[0];
       return changes(tx);
     },
     finish,
-    options: { id, evenEmpty: true, meta: isPlainObject(meta) ? { ...meta, merges: lineage } : meta },
+    options: { id, evenEmpty: true, meta: isPlainObject(meta) ? { ...meta, ...about } : meta },
   };
   if (dryRun) return previewMerge(parts, merge);
   // An id that is in use returns its batch, and merges nothing.
@@ -87,6 +92,17 @@ function linkOf(fork: AnyFork | undefined, parent: Parts): ForkLink<Parts> {
     throw new MemoirError('OptionInvalid', 'merge needs a fork that this store has made with `fork`');
   link.check();
   return link;
+}
+
+function warningErrors({ warnings }: ForkLink<Parts>, { timers, ignoreWarnings = [] }: AnyMergeOptions): MemoirError[] {
+  if (!Array.isArray(ignoreWarnings))
+    throw new MemoirError('OptionInvalid', 'ignoreWarnings must be a list of kinds', { path: 'ignoreWarnings' });
+  return warnings
+    .filter(({ kind }) => !ignoreWarnings.includes(kind) && (kind !== 'timer' || timers === true))
+    .map(({ kind, offset, message }) => {
+      const text = `the replay has warned that ${message}. To merge anyway, pass \`ignoreWarnings: ['${kind}']\``;
+      return new MemoirError('Conflict', text, { reason: 'ReplayWarning', offset });
+    });
 }
 
 /** Runs in the transaction, since an erasure, a restore or another merge may have come first. */

@@ -54,6 +54,14 @@ export interface MergePreview<S extends Tables, E extends Events = NoEvents> {
   readonly violations: readonly MemoirError[];
 }
 
+/** A reason why a fork may differ from its parent after a replay, other than its handlers. It refuses a merge. */
+export interface ReplayWarning {
+  readonly kind: 'erasure' | 'correction' | 'id' | 'timer';
+  /** The first batch of the parent to which it applies. */
+  readonly offset: number;
+  readonly message: string;
+}
+
 /** Options of `merge`. */
 export interface MergeOptions<S extends Tables, E extends Events = NoEvents> extends Pick<
   TransactOptions<S>,
@@ -65,6 +73,8 @@ export interface MergeOptions<S extends Tables, E extends Events = NoEvents> ext
   readonly events?: boolean;
   /** Merges the timers that the fork has set, cancelled or fired. Default: false. */
   readonly timers?: boolean;
+  /** The kinds of a replay's warnings that you have checked. Any other refuses the merge. */
+  readonly ignoreWarnings?: readonly ReplayWarning['kind'][];
   /** Ends the merge with `WaitAborted` while it reads the fork. */
   readonly signal?: Abort;
 }

@@ -25,7 +25,9 @@ export class ForkLifetime implements Listener {
   }
 
   reset(): void {
-    this.close('the fork is closed, because its parent was restored, or loaded its log again: fork again');
+    this.close(
+      'the fork is closed, because its parent was restored, or reloaded its log, as after an erasure: fork again',
+    );
   }
 
   end(): void {

@@ -60,6 +60,7 @@ async function createFork(parent: FullParts, options: ForkOptions & GivenOptions
   );
   lifetime.check();
   if (at !== undefined) time = at instanceof Date ? Math.min(at.getTime(), time) : Math.max(state.at, 0);
+  const sequencesAtOrigin = new Map(state.sequences);
   const parts = memoryPartsWith(settings, settings.lineage, state.engine, state);
   parts.retention.times.isSimulated = true;
   const archive = new ParentArchive(parent, parts, isConverted);
@@ -73,6 +74,8 @@ async function createFork(parent: FullParts, options: ForkOptions & GivenOptions
     isConverted,
     base: state.head,
     headAtBase: parts.log.head,
+    sequencesAtOrigin,
+    warnings: [],
     check() {
       lifetime.check();
       if (archive.isReplaced)

@@ -77,20 +77,21 @@ export class Comparison {
 /** Messages do not count. @param hasAnswer false if the log lacks the original value or data */
 export function sameOutcome(original: RecordedOutcome, replayed: RecordedOutcome, hasAnswer: boolean): boolean {
   if (original.status === 'accepted')
-    return replayed.status === 'accepted' && (!hasAnswer || sameAnswer(original.value, replayed.value));
+    return replayed.status === 'accepted' && (!hasAnswer || sameCommonParts(original.value, replayed.value));
   if (replayed.status === 'accepted' || original.code !== replayed.code) return false;
   // A server leaves out data that it cannot store.
-  return original.data === undefined || sameAnswer(original.data, replayed.data);
+  return original.data === undefined || sameCommonParts(original.data, replayed.data);
 }
 
 /**
- * Handlers often return rows. An answer has no schema by which an old one could get added and renamed fields, so only
- * the properties that both answers have are compared.
+ * Compares only the properties that both values have. Handlers often return rows, and an answer has no schema by which
+ * an old one could get added and renamed fields.
  */
-function sameAnswer(a: unknown, b: unknown): boolean {
-  if (Array.isArray(a) && Array.isArray(b)) return a.length === b.length && a.every((one, i) => sameAnswer(one, b[i]));
+export function sameCommonParts(a: unknown, b: unknown): boolean {
+  if (Array.isArray(a) && Array.isArray(b))
+    return a.length === b.length && a.every((one, i) => sameCommonParts(one, b[i]));
   if (!isPlainObject(a) || !isPlainObject(b)) return equalPlain(a, b);
-  return Object.keys(a).every((name) => !Object.hasOwn(b, name) || sameAnswer(a[name], b[name]));
+  return Object.keys(a).every((name) => !Object.hasOwn(b, name) || sameCommonParts(a[name], b[name]));
 }
 
 function writes({ before, after }: AnyChange, field: string): boolean {

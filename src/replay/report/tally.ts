@@ -27,7 +27,7 @@ export class Tally {
   }
 
   addMerged(command: MergedCommand): void {
-    const isUnsupported = command.reason === 'removed' || command.reason === 'version';
+    const isUnsupported = ['removed', 'version', 'input'].includes(command.reason);
     this.#count(command.name, 'merged');
     if (isUnsupported) this.#counts.unsupported++;
     this.#keep(isUnsupported ? this.#unsupported : this.#merged, command);
@@ -40,7 +40,7 @@ export class Tally {
   }
 
   /** @param rows the difference of the final states */
-  report(from: number, to: number, rows: readonly AnyChange[]): ReplayReport<Tables> {
+  report(from: number, to: number, rows: readonly AnyChange[]): Omit<ReplayReport<Tables>, 'warnings'> {
     const { replayed, different, unsupported, differentBatches } = this.#counts;
     const isDifferent = different + unsupported + differentBatches + rows.length > 0;
     const otherwise = replayed === 0 ? 'untested' : 'same';

@@ -4,6 +4,7 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { getOrInsert } from '../../platform/maps.js';
 import { getOwn } from '../../codecs/values/plain-data.js';
+import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 
 /** A sequence that has given out spare numbers, so that its value in the fork is ahead. */
@@ -16,12 +17,27 @@ interface Detour {
 
 /** Gives out the numbers of sequences during the replays of one fork. */
 export class OriginalNumbers {
+  /** The distance of spare numbers from those of the store. */
+  gap = 0;
   readonly #detours = new Map<string, Detour>();
+  /** The sequences of the store after the last replayed batch. */
+  readonly #replayed: Map<string, number>;
   readonly #newest: () => ReadonlyMap<string, number>;
 
   /** @param newest returns the sequences at the head of the store */
-  constructor(newest: () => ReadonlyMap<string, number>) {
+  constructor(atOrigin: ReadonlyMap<string, number>, newest: () => ReadonlyMap<string, number>) {
+    this.#replayed = new Map(atOrigin);
     this.#newest = newest;
+  }
+
+  /** A sequence of `nextId` from which the next batch has drawn a number that the fork has used for something else. */
+  usedByBoth({ sequences = {} }: AnyBatch, fork: ReadonlyMap<string, number>): string | undefined {
+    return Object.keys(sequences).find((name) => {
+      const last = this.#replayed.get(name) ?? 0;
+      if (name.startsWith(RESERVED_PREFIX) || (fork.get(name) ?? 0) <= last) return false;
+      const [firstOwn = last + 1] = this.#detours.get(name)?.spares ?? [];
+      return firstOwn <= sequences[name]!;
+    });
   }
 
   /** Returns a function that draws the next number of a sequence, for one run of the command of a batch. */
@@ -34,7 +50,7 @@ export class OriginalNumbers {
       last.original = Math.max(last.original + 1, atLeast);
       let next = last.original;
       if (next > Number(getOwn(sequences, name) ?? 0) || detour?.spares.has(next) === true) {
-        next = Math.max(next, last.highest + 1, (this.#newest().get(name) ?? 0) + 1);
+        next = Math.max(next, last.highest + 1, (this.#newest().get(name) ?? 0) + this.gap + 1);
         getOrInsert(this.#detours, name, () => ({ original: stored, spares: new Set<number>() })).spares.add(next);
       }
       last.highest = Math.max(last.highest, next);
@@ -45,6 +61,7 @@ export class OriginalNumbers {
 
   /** To be called when the fork has the batch that stands for this one. */
   advance({ sequences = {} }: AnyBatch, fork: ReadonlyMap<string, number>): void {
+    for (const [name, last] of Object.entries(sequences)) this.#replayed.set(name, last);
     for (const [name, detour] of this.#detours) {
       detour.original = Math.max(detour.original, Number(getOwn(sequences, name) ?? 0));
       // The spare numbers were rolled back, or the store has passed them.

@@ -29,7 +29,7 @@ export class ReplayTarget {
   private constructor(link: ForkLink<FullParts>) {
     this.link = link;
     this.parts = link.parts;
-    this.numbers = new OriginalNumbers(() => link.parent.metadata.sequences);
+    this.numbers = new OriginalNumbers(link.sequencesAtOrigin, () => link.parent.metadata.sequences);
     this.#limits = link.parent.settings.machine && new LoggedLimits(link.parts);
   }
 

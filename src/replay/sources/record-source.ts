@@ -4,8 +4,8 @@ import { recordedCommand, type RecordedCommand } from '../../features/recorded-c
 import type { AnyBatch, Meta } from '../../log/batch.js';
 import { callInfo } from '../../protocol/caller.js';
 import { COMMAND_IDS, SESSIONS } from '../../protocol/session-table-names.js';
-import { ServedCommand } from '../../server/commands/served-command.js';
 import { CannotRerun, type CommandSource, type FoundCommand, type Rerun } from './command-source.js';
+import { CurrentCommand } from './current-command.js';
 
 /** Takes commands from the records that a server has put into their batches. */
 export class RecordSource implements CommandSource {
@@ -31,38 +31,6 @@ export class RecordSource implements CommandSource {
         return command.handler(tx, command.read(version, input) as never, info);
       });
     return { name, run, outcome, hasAnswer: true, execute, describe: () => ({ name, input, user }) };
-  }
-}
-
-/** Today's definition of a command. */
-class CurrentCommand {
-  readonly handler: AnyCommand['handler'];
-  readonly #withSchemas: ServedCommand;
-  readonly #withCodecs: ServedCommand;
-
-  constructor(name: string, command: AnyCommand) {
-    const { codec, handler, options } = command;
-    const steps = Object.entries(options.upcasts ?? {});
-    const upcasts = Object.fromEntries(steps.map(([from, step]) => [from, { codec: step.codec, to: step.to }]));
-    this.handler = handler;
-    this.#withSchemas = new ServedCommand(name, command);
-    this.#withCodecs = new ServedCommand(name, { codec, handler, options: { ...options, upcasts } });
-  }
-
-  reads(version: number): boolean {
-    return version >= this.#withCodecs.oldest && version <= this.#withCodecs.version;
-  }
-
-  /**
-   * A recorded input is the output of a schema, whose transforms must not run twice. Only an input that no longer fits
-   * goes through the schema again, which may add the default of a new field.
-   */
-  read(version: number, input: unknown): unknown {
-    try {
-      return this.#withCodecs.read(version, input);
-    } catch {
-      return this.#withSchemas.read(version, input);
-    }
   }
 }
 

@@ -200,7 +200,7 @@ it('takes an older state once a command shows that the log has lost its end', as
 
 it('renews a token without asking for a login', async () => {
   let requests = 0;
-  const authenticate = () => ({ user: { id: 'ada' }, expires: Date.now() + (++requests < 4 ? 20 : 1e6) });
+  const authenticate = () => ({ user: { id: 'ada' }, expires: Date.now() + (++requests < 4 ? 100 : 1e6) });
   const client = servedDesk({ authenticate }).clientOf();
   const seen = new Set();
   client.statusChanges().subscribe(({ connection, needs }) => seen.add(needs ?? connection));

@@ -12,6 +12,7 @@ it('the store of a state machine has all methods of a store except those that wr
     'transact',
     'transactAsync',
     'undo',
+    'merge',
     'together',
     'with',
     'restore',

@@ -109,6 +109,20 @@ describe('releases', () => {
       expect((await replayed(store, release)).report.verdict).toBe('same');
   });
 
+  it.each([
+    [z.number(), 2],
+    [z.string(), '2'],
+  ])('keeps the changes of a command whose transform would have to run again', async (sent, euros) => {
+    const Price = z.object({ euros: sent.transform((n) => 100 * Number(n)).pipe(z.number()) });
+    const priced = (schema: typeof Price) => ({
+      price: command(schema, (tx, input) => void tx.accounts.put({ id: 'a', owner: '', balance: input.euros })),
+    });
+    const { store, send } = recordedShop({}, { commands: priced(Price) });
+    await send('price', { euros });
+    const { report } = await replayed(store, priced(Price.extend({ note: z.string().default('') })));
+    expect(report).toMatchObject({ verdict: 'different', merged: [{ reason: 'input' }], rows: [] });
+  });
+
   it('fails for a command or a version that the release lacks, and keeps its changes', async () => {
     const { store } = await withDeposits(10);
     const open = command(t.null, () => undefined, { version: 2 });

@@ -1,0 +1,55 @@
+import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import type { ReplayWarning } from '../../features/merge/merge-types.js';
+import { isFiring } from '../../features/timers/fire-timer.js';
+import { tupleOf, type AnyBatch } from '../../log/batch.js';
+import { show } from '../../platform/errors.js';
+import { lastErasure } from '../../txn/metadata/erases.js';
+import type { ReplayTarget } from '../running/replay-target.js';
+
+/** Notes in a fork why it may differ from the store for other reasons than its handlers. */
+export class Warnings {
+  readonly #target: ReplayTarget;
+  readonly #origin: number;
+
+  constructor(target: ReplayTarget, origin: number) {
+    this.#target = target;
+    this.#origin = origin;
+  }
+
+  /** Call it before the batch is repeated. */
+  checkBatch(batch: AnyBatch): void {
+    const { offset, meta } = batch;
+    const sequence = this.#target.numbers.usedByBoth(batch, this.#target.parts.metadata.sequences);
+    if (sequence !== undefined && meta['upgrade'] === undefined) {
+      const problem = `has drawn an id of ${show(sequence)} that the fork has given out, too`;
+      this.#add('id', offset, `${problem}: replay on a new fork, with the option idGap`);
+    }
+    if (meta['merges'] !== undefined && Number(meta['replayedTo']) > this.#origin) {
+      const problem = 'has corrected commands that this replay has run again, so the correction may count twice';
+      this.#add('correction', offset, `${problem}: fork after it, or check the rows that it changes`);
+    }
+    if (this.#firesMovedTimer(batch))
+      this.#add('timer', offset, 'has fired a timer that has another time in the fork: if merged, it fires again');
+  }
+
+  /** Call it for each batch that has done something else in the fork. */
+  checkDifference(offset: number): void {
+    const erasure = lastErasure(this.#target.link.parent);
+    if (offset > erasure) return;
+    const problem = `may differ only because batch ${erasure} has erased data from the past`;
+    this.#add('erasure', offset, `${problem}: exclude the commands that also differ with their old handlers`);
+  }
+
+  #firesMovedTimer(batch: AnyBatch): boolean {
+    const fired = batch.changes.find((change) => isFiring(batch, change));
+    if (fired === undefined) return false;
+    const timer = this.#target.parts.engine.tables.get(TIMERS_TABLE)?.rowByKey(tupleOf(fired.key));
+    return timer !== undefined && timer['at'] !== fired.before!['at'];
+  }
+
+  #add(kind: ReplayWarning['kind'], offset: number, text: string): void {
+    const { warnings } = this.#target.link;
+    if (warnings.some((one) => one.kind === kind)) return;
+    warnings.push(Object.freeze({ kind, offset, message: `batch ${offset} ${text}` }));
+  }
+}
