@@ -69,12 +69,12 @@ export interface CommandOptions<I, C = Codec> {
 }
 
 /** What a server with the option `record` stores of a command's input. */
-export interface CommandRecordingOptions<I> {
+export interface CommandRecordingOptions<I, U extends User = User> {
   /**
    * Declares which fields hold personal data, and whose, as for an event; `erase` then replaces exactly these fields.
-   * Default: `erase` searches the input for the erased strings.
+   * A function in `key` gets the input and the user. Default: `erase` searches the input for the erased strings.
    */
-  readonly personal?: NoInfer<PersonalFields<I> | readonly PersonalFields<I>[]>;
+  readonly personal?: NoInfer<PersonalFields<I, U> | readonly PersonalFields<I, U>[]>;
   /**
    * The fields that are never recorded, such as `['password', 'card.number']`, or true for the whole input. A path
    * passes through lists, and `*` stands for any name.

@@ -26,14 +26,14 @@ export interface DefineCommand<S extends Tables, E extends EventSchemas = NoEven
     handler: Handler<S, TypeOf<C>, A, E, Info>,
     options?: CommandOptions<TypeOf<C>, Schema> &
       CommandUndoOptions<S, E, UserOf<Info>> &
-      CommandRecordingOptions<TypeOf<C>>,
+      CommandRecordingOptions<TypeOf<C>, UserOf<Info>>,
   ): SchemaCommand<S, C, A, E>;
   <C extends Codec, A>(
     codec: C,
     handler: Handler<S, TypeOf<C>, A, E, Info>,
     options?: CommandOptions<TypeOf<C>, Schema> &
       CommandUndoOptions<S, E, UserOf<Info>> &
-      CommandRecordingOptions<TypeOf<C>>,
+      CommandRecordingOptions<TypeOf<C>, UserOf<Info>>,
   ): Command<S, TypeOf<C>, A, E>;
 }
 

@@ -1,7 +1,7 @@
 import { MemoirError } from '../entries/index.js';
 import type { Meta, Transaction } from '../entries/index.js';
 import { callInfo, sequenceId, type TraceContext, type User } from '../protocol/caller.js';
-import type { Refusal } from '../protocol/commands.js';
+import { ERASED_DIGEST, type Refusal } from '../protocol/commands.js';
 import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../protocol/session-table-names.js';
 import { rejectionReason } from './rejection.js';
 import type { SessionTables, StoredOutcome } from './session-tables.js';
@@ -92,7 +92,8 @@ function runById(tx: Tx, call: IdCall, run: () => unknown): CallResult {
   const user = String(call.user.id);
   const ids = tx[COMMAND_IDS];
   const first = ids.get([user, id]);
-  if (first !== undefined) return repeated(first.digest === digest ? first : { refusal: ID_REUSED });
+  if (first !== undefined)
+    return repeated(first.digest === digest || first.digest === ERASED_DIGEST ? first : { refusal: ID_REUSED });
   if (after !== undefined && !ids.has([user, after])) return EARLY;
 
   const result = outcomeOf(call, run);

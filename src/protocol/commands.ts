@@ -49,6 +49,9 @@ export interface Refusal {
   readonly path?: string;
 }
 
+/** Replaces the stored digest of an erased input, from which a short value could be guessed. It matches any input. */
+export const ERASED_DIGEST = -1;
+
 /** The outcome of one command: `accepted`, with the value that its handler returned, or `rejected`. */
 export type CommandOutcome = (
   | { readonly status: 'accepted'; readonly value?: unknown }

@@ -38,6 +38,14 @@ export interface RecordingOptions<U extends User = User> {
   readonly bytesMax?: number;
 }
 
+/**
+ * If `authenticate` has a parameter without a type, TypeScript checks `record` twice: first with `User` for `U`, then
+ * with the inferred user. This lets any fields pass the first check.
+ */
+type BeforeInference<U> = [User, keyof U] extends [U, keyof User]
+  ? { readonly user?: readonly string[]; readonly personal?: object; readonly bytesMax?: number }
+  : never;
+
 /** Options of `serve`. */
 export interface ServeOptions<
   S extends Tables,
@@ -68,7 +76,7 @@ export interface ServeOptions<
    * Records each command in its batch, with its input and user, so that it can be replayed. Clients never see the
    * records. A state machine records nothing, because its entries are its commands. Default: false.
    */
-  readonly record?: boolean | RecordingOptions<NoInfer<U>>;
+  readonly record?: boolean | RecordingOptions<NoInfer<U>> | BeforeInference<NoInfer<U>>;
   /** Members to add to the generated `openapi.json`, such as `info`, `security` and `components.securitySchemes`. */
   readonly openApi?: Readonly<Record<string, unknown>>;
   /**

@@ -5,14 +5,15 @@ import type { Input } from '../../codecs/definitions/table-types.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 
 /** Declares which fields of an event or of `meta` are personal, and whose they are. `erase` replaces exactly these. */
-export interface PersonalFields<D> {
+export interface PersonalFields<D, Context = string | undefined> {
   /** The table that has the person's row. */
   readonly table: string;
   /**
    * The field, or fields, that hold the primary key of the person's row. Or a pure function that returns the key, or
-   * undefined if the data do not belong to a person.
+   * undefined if the data do not belong to a person. Its second argument is the stream of an event, or the user of a
+   * command.
    */
-  readonly key: (keyof D & string) | readonly (keyof D & string)[] | ((data: D, stream: string | undefined) => unknown);
+  readonly key: (keyof D & string) | readonly (keyof D & string)[] | ((data: D, context: Context) => unknown);
   /** The personal fields, with the values that replace them; undefined removes an optional field. */
   readonly fields: { readonly [F in keyof D & string]?: Input<D[F]> | undefined };
   /**
@@ -32,7 +33,7 @@ export interface PersonalRule {
   /** Empty if a function returns the key. */
   readonly keyFields: readonly string[];
   /** Returns undefined if the data are about nobody. */
-  readonly keyOf: (data: Data, stream: string | undefined) => unknown;
+  readonly keyOf: (data: Data, context: unknown) => unknown;
   /** The personal fields, with their replacements. */
   readonly fields: ReadonlyMap<string, unknown>;
   /** The fields of the row, by the personal fields that are erased with them and have other names. */

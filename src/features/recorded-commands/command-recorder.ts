@@ -53,7 +53,7 @@ export class CommandRecorder {
     const record: Draft = { name, version, id, user: { id: user.id } };
     try {
       this.#addUser(record, user as StoredRecording['user']);
-      const incomplete = this.#addInput(record, input);
+      const incomplete = this.#addInput(record, input, user);
       if (incomplete === undefined) record.checksum = checksumOf(name, id, record.user, record.input);
       else record.incomplete = incomplete;
       return sizeOf(record) <= this.#settings.bytesMax ? record : smallestRecording(record);
@@ -72,14 +72,14 @@ export class CommandRecorder {
     if (userRules !== undefined) record.userRules = storedRules(userRules, record.user);
   }
 
-  #addInput(record: Draft, given: unknown): IncompleteReason | undefined {
+  #addInput(record: Draft, given: unknown, user: User): IncompleteReason | undefined {
     if (given === undefined) return 'unread';
     if (this.#command.isBuiltIn) return 'builtIn';
     if (this.#command.omit === true) return 'omitted';
     const input = copyPlain(given, 'MetaInvalid');
     const deleted = this.#omitted.reduce((count, path) => count + deletePath(input, path), 0);
     record.input = input;
-    if (this.rules !== undefined) record.inputRules = storedRules(this.rules, input);
+    if (this.rules !== undefined) record.inputRules = storedRules(this.rules, input, user);
     if (deleted > 0) return 'omitted';
     if (this.#hasFreeOrder) record.order = propertyOrder(input);
     return undefined;

@@ -1,13 +1,14 @@
 import { copyPlain, isPlainObject } from '../../codecs/values/plain-data.js';
+import type { User } from '../../protocol/caller.js';
 import type { PersonalRule } from '../events/personal-fields.js';
 import type { StoredRule } from './stored-record.js';
 
 /** Finds out whom data are about. @throws what a function in `key` throws */
-export function storedRules(rules: readonly PersonalRule[], data: unknown): readonly StoredRule[] {
+export function storedRules(rules: readonly PersonalRule[], data: unknown, user?: User): readonly StoredRule[] {
   const stored: StoredRule[] = [];
   if (!isPlainObject(data)) return stored;
   for (const { table, keyOf, keyFields, fields: replacements, from } of rules) {
-    const key = keyOf(data, undefined);
+    const key = keyOf(data, user);
     if (key === undefined || key === null) continue;
     const fields: StoredRule['fields'][number][] = [];
     for (const [name, value] of replacements) {

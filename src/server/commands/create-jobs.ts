@@ -112,11 +112,12 @@ function readMissing(command: ServedCommand, version: number): unknown {
 
 const TEXT_MAX = 1000;
 
-/** The error is about the caller's own data, so all of it can go out. But it is stored, and may quote a secret. */
-function invalidInput({ code, message, path = '' }: MemoirError, { hasSecrets }: ServedCommand): Refusal {
+/** The error is about the caller's own data, so all of it can go out. But it is stored, and may quote a value. */
+function invalidInput({ code, message, path = '' }: MemoirError, command: ServedCommand): Refusal {
+  const hidesValues = command.hasSecrets || command.hasPersonalFields;
   const shorten = (text: string): string => text.slice(0, TEXT_MAX).toWellFormed();
   // Deeper parts of the path can be the names in a secret map.
-  const field = hasSecrets ? path.split(/[.[]/)[0] : path;
+  const field = hidesValues ? path.split(/[.[]/)[0] : path;
   const place = field === '' ? 'input' : shorten(`input.${field}`);
-  return { code, message: hasSecrets ? `${place} is invalid` : shorten(message), path: place };
+  return { code, message: hidesValues ? `${place} is invalid` : shorten(message), path: place };
 }

@@ -17,6 +17,8 @@ export class ServedCommand {
   readonly undo: AnyUndoOptions | undefined;
   /** True if it has the option `omit`. Its stored outcome must then say nothing about its input. */
   readonly hasSecrets: boolean;
+  /** True if it declares personal fields. No erasure can tell whom an invalid input is about. */
+  readonly hasPersonalFields: boolean;
   readonly #readers = new Map<number, ReadInput>();
 
   /**
@@ -35,8 +37,9 @@ export class ServedCommand {
       throw invalidOption(`commands.${name}.version`, `must be a whole number from 1, got ${version}`);
     this.version = version;
     this.undo = undoOptionsOf(name, definition);
-    const { omit = [] } = definition.options as CommandRecordingOptions<unknown>;
+    const { omit = [], personal = [] } = definition.options as CommandRecordingOptions<unknown>;
     this.hasSecrets = !Array.isArray(omit) || omit.length > 0;
+    this.hasPersonalFields = !Array.isArray(personal) || personal.length > 0;
     this.digest = digestOfInput(definition);
     this.#readers.set(version, inputReader(definition));
     // An upcast returns what a handler gets, so the schema does not run on it.

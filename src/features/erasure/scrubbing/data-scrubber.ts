@@ -14,6 +14,7 @@ import { TextReplacer } from '../texts/text-replacer.js';
 import type { EventOrigin } from '../../../codecs/evolution/migration-steps.js';
 import { releaseTooOld, type MemoirError } from '../../../platform/errors.js';
 import type { StoredEventType } from '../older-schemas/stored-names.js';
+import { ErasedOutcomes } from './erased-outcomes.js';
 import { TimerKeys } from './timer-keys.js';
 
 /** The batch that data come from. */
@@ -38,6 +39,7 @@ export class DataScrubber {
   /** All texts, which are replaced in data that are about the erased row. */
   readonly all: TextReplacer;
   readonly timerKeys: TimerKeys;
+  readonly outcomes: ErasedOutcomes;
   /** Set until it is certain that all replaced data are valid. */
   check: ReplacementCheck | undefined;
   readonly #events: ReadonlyMap<string, EventDefinition>;
@@ -49,7 +51,7 @@ export class DataScrubber {
   readonly #keys: TextReplacer;
 
   constructor(
-    { texts, spared, keys = [], timerKeys }: ErasurePlan,
+    { texts, spared, keys = [], timerKeys, outcomes }: ErasurePlan,
     { settings, patches, findings }: DataScrubberParts,
   ) {
     const replacer = (isWanted: (text: OldText) => boolean | undefined): TextReplacer =>
@@ -60,6 +62,7 @@ export class DataScrubber {
     this.everywhere = replacer(({ isEverywhere }) => isEverywhere);
     this.all = replacer(() => true);
     this.timerKeys = new TimerKeys(timerKeys);
+    this.outcomes = new ErasedOutcomes(outcomes);
     this.#chosen = replacer(({ isChosen }) => isChosen);
     this.#doubtful = [
       ['shared', replacer(({ isShared }) => isShared)],

@@ -1,5 +1,6 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { DELIVERIES_TABLE, EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
+import { ERASED_DIGEST } from '../../../protocol/commands.js';
 import { SESSION_TABLES } from '../../../protocol/session-table-names.js';
 import type { DeliveryRow } from '../../effects/outbox-tables.js';
 import { STREAMS_TABLE, type EventRow } from '../../events/stream-state/stream-tables.js';
@@ -37,7 +38,7 @@ export function scrubbedCopy(
   const hasEvent = table === EVENTS_TABLE || table === DELIVERIES_TABLE || table === TIMERS_TABLE;
   const row = hasEvent ? withScrubbedData(given as EventRow, scrubber, origin, names) : given;
   const fields = SESSION_TABLES.has(table)
-    ? fieldsOfOutcome(row, scrubber)
+    ? fieldsOfOutcome(table, row, scrubber)
     : {
         // Deliveries of a stream stay in order, under its new name.
         stream: scrubber.everywhere.replace(row['stream']),
@@ -102,13 +103,17 @@ function fieldsOfTimer(given: Row, row: TimerRow, { everywhere, timerKeys }: Dat
 }
 
 /** A result is often a copy of a row, so all of it goes if it has an old text. The outcome itself stays known. */
-function fieldsOfOutcome({ user, id, value, refusal }: Row, scrubber: DataScrubber): Row {
+function fieldsOfOutcome(table: string, row: Row, scrubber: DataScrubber): Row {
+  const { user, id, digest, value, refusal } = row;
+  const isDeclared = scrubber.outcomes.has(table, row);
   const hasOldText = (data: unknown): boolean => scrubber.everywhere.isIn(data) || scrubber.hasDoubtfulText(data);
+  const isPersonal = (data: unknown): boolean => data !== undefined && (isDeclared || hasOldText(data));
   const { code, ...details } = (refusal ?? {}) as Row;
   return {
     user: scrubber.everywhere.replace(user),
     id: scrubber.everywhere.replace(id),
-    value: value !== 'erased' && hasOldText(value) ? 'erased' : value,
-    refusal: hasOldText(Object.values(details)) ? { code } : refusal,
+    digest: isDeclared && digest !== undefined ? ERASED_DIGEST : digest,
+    value: isPersonal(value) ? ERASED_TEXT : value,
+    refusal: Object.values(details).some(isPersonal) ? { code } : refusal,
   };
 }

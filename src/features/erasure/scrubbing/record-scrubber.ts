@@ -24,12 +24,8 @@ export class RecordScrubber {
     this.#rules = rules;
   }
 
-  /**
-   * Returns the same record if it stays as it is. Any other is incomplete.
-   *
-   * @param isBatchChanged true if values were erased from the rest of its batch, which a replay would bring back
-   */
-  record(record: StoredRecording, origin: Origin, isBatchChanged: boolean): StoredRecording {
+  /** Returns the same record if it stays as it is. Any other is incomplete. */
+  record(record: StoredRecording, origin: Origin): StoredRecording {
     const { offset } = origin;
     const place = { offset, place: 'meta' } as const;
     const context = origin.isOwn || [record.id, record.user, record.input];
@@ -46,10 +42,17 @@ export class RecordScrubber {
       userRules: user.rules,
     };
     const isSame = Object.entries(parts).every(([name, part]) => part === record[name as keyof typeof parts]);
-    if (isSame && (!isBatchChanged || record.incomplete !== undefined)) return record;
-    const erased = { ...record, ...parts, incomplete: 'erased', checksum: undefined, order: undefined };
-    const entries = Object.entries(erased).filter(([, part]) => part !== undefined);
-    return Object.fromEntries(entries) as unknown as StoredRecording;
+    return isSame ? record : markedAsErased({ ...record, ...parts } as StoredRecording);
+  }
+
+  /** True if the erasure applies to a declared field of a record, even if `omit` has left that out. */
+  erasesDeclared(record: StoredRecording, scrubbed: StoredRecording, offset: number): boolean {
+    const applies = (data: unknown, rules: Declared['rules'] = [], kept: Declared['rules'] = []): boolean =>
+      rules.some((rule) => !kept.includes(rule) || this.#rules.replacements(rule, data as Row, offset).length > 0);
+    return (
+      applies(record.input, record.inputRules, scrubbed.inputRules) ||
+      applies(record.user, record.userRules, scrubbed.userRules)
+    );
   }
 
   /** The id is erased as `meta.actor` is, and takes all other fields with it. */
@@ -78,4 +81,10 @@ export class RecordScrubber {
     }
     return { data, rules: kept };
   }
+}
+
+export function markedAsErased(record: StoredRecording): StoredRecording {
+  const erased = { ...record, incomplete: 'erased', checksum: undefined, order: undefined };
+  const entries = Object.entries(erased).filter(([, part]) => part !== undefined);
+  return Object.fromEntries(entries) as unknown as StoredRecording;
 }

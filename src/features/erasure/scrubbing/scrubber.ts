@@ -22,7 +22,7 @@ import { isFiring } from '../../timers/fire-timer.js';
 import { RECORDING, withoutRecording } from '../../../log/command-record.js';
 import { storedRecordOf } from '../../recorded-commands/stored-record.js';
 import { RecordedRules } from '../targets/recorded-rules.js';
-import { RecordScrubber } from './record-scrubber.js';
+import { markedAsErased, RecordScrubber } from './record-scrubber.js';
 
 /** Changes batches and rows as if the erased values had never been there. */
 export class Scrubber {
@@ -75,12 +75,15 @@ export class Scrubber {
       touched: [...this.findings.touched],
       ownBatches: [...this.#ownBatches],
       timerKeys: this.#data.timerKeys.all,
+      outcomes: this.#data.outcomes.all,
     };
     return { plan, offset: this.last };
   }
 
   /** False for encoded batches that certainly stay as they are. */
   readonly mayChange: ByteSearch = (bytes) => {
+    // The batch that deletes an outcome need not have the key or an old text.
+    if (!this.#data.outcomes.isEmpty) return true;
     const patches = this.patches.all.length;
     if (this.#search?.patches !== patches) this.#search = { patches, mayChange: this.#createSearch() };
     return this.#search.mayChange(bytes);
@@ -118,10 +121,14 @@ export class Scrubber {
     const record = storedRecordOf(batch.meta);
     const rest = record === undefined ? batch : createBatch({ ...batch, meta: withoutRecording(batch.meta) });
     const origin = this.#originOf(rest, names);
+    if (record === undefined) return this.#batchWithoutRecord(rest, origin, names);
+    let erased = this.#records.record(record, origin);
+    if (this.#records.erasesDeclared(record, erased, batch.offset)) this.#data.outcomes.addFrom(batch);
     const scrubbed = this.#batchWithoutRecord(rest, origin, names);
-    if (record === undefined) return scrubbed;
     // What has changed only in a projection says nothing about the command.
-    const erased = this.#records.record(record, origin, scrubbed !== rest && this.findings.changed.has(batch.offset));
+    const isBatchChanged = this.findings.changed.has(batch.offset) && differsBeyondOldOutcomes(rest, scrubbed);
+    // A replay would bring back what the batch has lost.
+    if (isBatchChanged && erased.incomplete === undefined) erased = markedAsErased(erased);
     if (erased !== record) this.findings.changed.add(batch.offset);
     else if (scrubbed === rest) return batch;
     return createBatch({ ...scrubbed, meta: { ...scrubbed.meta, [RECORDING]: erased } });
@@ -286,6 +293,17 @@ export class Scrubber {
     const texts = byteSearch(this.#plan.texts.map(({ old }) => old));
     return (bytes) => rows(bytes) || texts(bytes);
   }
+}
+
+/** A command's batch also deletes the outcomes of earlier commands, which say nothing about this one. */
+function differsBeyondOldOutcomes(batch: AnyBatch, scrubbed: AnyBatch): boolean {
+  const partsOf = ({ id, meta, events, changes }: AnyBatch): readonly unknown[] => [
+    id,
+    meta,
+    events,
+    changes.flatMap((change): unknown => (SESSION_TABLES.has(change.table) ? (change.after ?? []) : change)),
+  ];
+  return scrubbed !== batch && !equalPlain(partsOf(batch), partsOf(scrubbed));
 }
 
 /** Returns the same list if no item changes. Leaves out those for which `change` returns undefined. */

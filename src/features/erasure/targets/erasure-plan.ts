@@ -56,6 +56,8 @@ export interface ErasurePlan {
   readonly ownBatches?: readonly number[];
   /** See `TimerKeys`. */
   readonly timerKeys?: readonly (readonly [old: unknown, by: unknown])[];
+  /** See `ErasedOutcomes`. */
+  readonly outcomes?: readonly string[];
 }
 
 /** A plan with the offset of its batch. */

@@ -1,0 +1,39 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import type { AnyBatch } from '../../../log/batch.js';
+import { COMMAND_IDS, OUTCOMES } from '../../../protocol/session-table-names.js';
+
+/**
+ * The outcomes of the recorded commands whose declared fields are erased. A handler can quote those in any form, which
+ * no search would find. Only the batch of a command has its record, but its outcome is also in the state, in snapshots
+ * and in the batch that deletes it.
+ */
+export class ErasedOutcomes {
+  readonly #ids: Set<string>;
+
+  constructor(ids: readonly string[] = []) {
+    this.#ids = new Set(ids);
+  }
+
+  get all(): readonly string[] {
+    return [...this.#ids];
+  }
+
+  get isEmpty(): boolean {
+    return this.#ids.size === 0;
+  }
+
+  /** Adds the outcome that the batch of a command has stored, if any. */
+  addFrom({ changes }: AnyBatch): void {
+    for (const { table, after } of changes)
+      if (after !== undefined && (table === OUTCOMES || table === COMMAND_IDS)) this.#ids.add(idOf(table, after));
+  }
+
+  has(table: string, row: Row): boolean {
+    return !this.isEmpty && this.#ids.has(idOf(table, row));
+  }
+}
+
+/** Another command can have the same `id` once the outcome has expired. */
+function idOf(table: string, { user, client, sequence, id, expires }: Row): string {
+  return JSON.stringify([table, user, client, sequence, id, expires]);
+}
