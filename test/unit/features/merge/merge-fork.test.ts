@@ -2,7 +2,7 @@ import { describe, expect, expectTypeOf, it } from 'vitest';
 import * as z from 'zod';
 
 import { count, groupBy } from '../../../../src/entries/folds.js';
-import { createStore, listTimers, schedule, table } from '../../../../src/entries/index.js';
+import { createStore, event, listTimers, schedule, table, upgrade } from '../../../../src/entries/index.js';
 import { FORK_LINK, type ForkLink } from '../../../../src/features/merge/fork-link.js';
 
 const User = z.object({ id: z.string(), seat: z.number(), cents: z.number() });
@@ -178,5 +178,32 @@ describe('merge refuses', () => {
     const fork = await store.fork({ tables: { users: wider } });
     fork.transact((tx) => tx.users.insert({ id: 'a', seat: 1, cents: 1 }));
     await expect(store.merge(fork)).rejects.toMatchObject({ code: 'SchemaIncompatible', table: 'users' });
+  });
+
+  it.each([
+    ['other fields', events.Mailed.extend({ cc: z.string().optional() })],
+    ['another migration', event(events.Mailed, { migrate: { 2: (data: { to: string }) => data } })],
+  ])('events with %s, unless they are left out', async (_, Mailed) => {
+    const store = createStore({ tables, events });
+    const fork = await store.fork({ tables, events: { Mailed: Mailed as typeof events.Mailed } });
+    fork.transact((tx) => [tx.users.insert({ id: 'a', seat: 1, cents: 1 }), tx.emit('Mailed', { to: 'a' })]);
+    const refusal = { code: 'SchemaIncompatible', event: 'Mailed' };
+    await expect(store.merge(fork, { events: true })).rejects.toMatchObject(refusal);
+    expect(await store.merge(fork)).toMatchObject({ offset: 1, changes: [{ key: 'a' }], events: [] });
+  });
+
+  it('a fork that has run an upgrade', async () => {
+    const store = createStore({ tables });
+    store.transact((tx) => tx.users.insert({ id: 'a', seat: 1, cents: 1 }));
+    const double = upgrade({
+      name: 'double',
+      from: { users },
+      to: { users },
+      run: (_old, tx) => void tx.users.update('a', { cents: 2 }),
+    });
+    const fork = await store.fork({ tables, upgrades: [double] });
+    const refusal = { code: 'SchemaIncompatible', reasons: ['the fork has run the upgrade double'] };
+    await expect(store.merge(fork)).rejects.toMatchObject(refusal);
+    expect([fork, store].map((side) => side.now().users.get('a')?.cents)).toEqual([2, 1]);
   });
 });
