@@ -18,6 +18,7 @@ import { PublicTransaction } from '../../txn/transaction.js';
 import { CannotRerun, type Obstacle, type Rerun } from '../sources/command-source.js';
 import { mergeBatch } from './merge-batch.js';
 import { MissingStreams, type OldStreams } from './old-streams.js';
+import { isBookkeeping } from './program-changes.js';
 import type { ReplayTarget } from './replay-target.js';
 import { runHandler } from './run-handler.js';
 
@@ -93,8 +94,10 @@ export class BatchReplayer {
     };
     const body: AnyBody = (tx) =>
       mergeBatch(target.parts, PublicTransaction.openOf(tx), original, target.numbers, resolve);
+    const commit = () => target.commit(original, meta, body);
     try {
-      return { batch: target.commit(original, meta, body), outcome: COMMITTED, conflicts };
+      const batch = isBookkeeping(target.parts, original) ? target.parts.expirer.pauseDuring(commit) : commit();
+      return { batch, outcome: COMMITTED, conflicts };
     } catch (error) {
       if (progress.isResolving || isBadDecision(error)) throw error;
       const outcome = rejectionOf(error);

@@ -30,7 +30,8 @@ export function mergeBatch(
     return;
   }
   const rows = changes.filter(({ table }) => table !== TIMERS_TABLE);
-  mergeChanges(parts, tx, rows, resolve);
+  // A row that is written after its time has stayed in the store until the next batch.
+  parts.expirer.pauseDuring(() => mergeChanges(parts, tx, rows, resolve));
   for (const change of changes) if (change.table === TIMERS_TABLE) repeatTimerChange(tx, change);
   for (const { type, data, stream } of batch.events) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
   if (parts.settings.streamPrefixes !== undefined) repeatStreamChanges(tx, batch);

@@ -17,6 +17,11 @@ export function isProjectionTable({ settings }: FullParts, table: string): boole
   return owner !== undefined && !(owner.tables.has(owner.name) && table.startsWith(`${owner.name}.`));
 }
 
+/** True if a batch has only changed timers and memoir's own tables. No rows have expired in it, even if they were due. */
+export function isBookkeeping(parts: FullParts, { changes, events }: AnyBatch): boolean {
+  return events.length === 0 && changes.every(({ table }) => table === TIMERS_TABLE || !isProgramTable(parts, table));
+}
+
 /** The changes that the program has made in a batch. The fork folds its own projections and expires its own rows. */
 export function programChanges(parts: FullParts, batch: Pick<AnyBatch, 'changes' | 'at'>): readonly AnyChange[] {
   const changes = batch.changes.filter(({ table }) => isProgramTable(parts, table));

@@ -56,6 +56,26 @@ describe('other batches', () => {
     expect(report).toMatchObject({ differences: [{ offset: 1 }], rows: [{ table: 'holds', kind: 'insert' }] });
   });
 
+  it('keep a row that they write after its time, as the store did', async () => {
+    const { store } = recordedShop();
+    store.transact((tx) => tx.holds.insert({ id: 'a', until: tx.at }));
+    const { report, onto } = await replayed(store);
+    expect(report).toMatchObject({ differences: [], rows: [] });
+    expect(onto.now().holds.size).toBe(1);
+  });
+
+  it('let no rows expire where the store has only parked a timer', async () => {
+    const options = { tables, events, timers: 'manual', expiry: 'transactions', onError: () => undefined } as const;
+    using store = createStore(options);
+    store.transact((tx) => {
+      tx.holds.insert({ id: 'a', until: tx.at });
+      schedule(tx, 'Reminded', { text: '' }, { at: tx.at, key: 'k', repeat: 'unknown' });
+    });
+    await store.fireTimers();
+    const { onto } = await replayed(store);
+    expect([store.head, store.now().holds.size, onto.now().holds.size]).toEqual([2, 1, 1]);
+  });
+
   it.each([undefined, { fields: { item: 'erased' } }])('bring back nothing that was erased by %o', async (options) => {
     const { store, send } = await withDeposits(1);
     await send('order', 'Lovelace');
