@@ -1,5 +1,6 @@
 import { addedTables } from './features/added-tables.js';
 import { asyncTransactions } from './features/async-transactions.js';
+import { backups } from './features/backups.js';
 import { clock } from './features/clock.js';
 import { compaction } from './features/compaction.js';
 import { consumers, namedConsumers } from './features/consumers.js';
@@ -28,6 +29,7 @@ import { rebuilds } from './features/rebuilds.js';
 import { recordedCommands } from './features/recorded-commands.js';
 import { references } from './features/references.js';
 import { reopening } from './features/reopening.js';
+import { replays } from './features/replays.js';
 import { restore } from './features/restore.js';
 import { retention } from './features/retention.js';
 import { rows } from './features/rows.js';
@@ -79,6 +81,8 @@ export const features = [
   history,
   dryRuns,
   forks,
+  replays,
+  backups,
   personalFields,
   mirrors,
   modifyingCaller,

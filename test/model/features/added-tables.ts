@@ -29,6 +29,7 @@ export const addedTables = feature({
           run() {
             if (isAdded) return;
             isAdded = true;
+            world.redefinedAt = world.model.head;
             const notes = world.defineTables()['notes']!;
             for (const store of world.stores) store.addTable('notes', notes);
             world.tables = { ...world.tables, notes };

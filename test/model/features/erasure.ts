@@ -29,8 +29,7 @@ export const erasure = feature({
   name: 'erasure',
   kinds: ERASABLE,
   start(world, tookEffect) {
-    const { model, transactions } = world;
-    const erasedTexts = new Set<string>();
+    const { model, transactions, erasedTexts } = world;
 
     const call = ({ table, key, fields }: Erasure, options: object = {}): Promise<Outcome<ErasureReceipt>> =>
       attemptAsync(async () => {

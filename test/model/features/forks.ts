@@ -4,6 +4,7 @@ import { expectMatch } from '../harness/match.js';
 import { attempt, attemptAsync } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Store } from '../harness/store-types.js';
+import type { World } from '../harness/world.js';
 import { STREAMS } from './events.js';
 
 interface OpenFork {
@@ -11,6 +12,18 @@ interface OpenFork {
   readonly parent: Store;
   /** That of the parent, when it was forked. */
   readonly lastErasure: number;
+}
+
+/** Returns undefined if the fork is refused, and may be. */
+export async function forkAt(world: World, parent: Store, at: number): Promise<Store | undefined> {
+  const { model } = world;
+  const outcome = await attemptAsync(() => parent.fork({ at }));
+  // Old rows may not fit an index that was added since, and a rebuild may need batches that are gone.
+  if (outcome.code === 'UniqueViolation' && at < model.head && world.features.has('indexes')) return undefined;
+  const mayBeStale = at < world.derivedFrom || (at < model.head && world.features.has('rebuilds'));
+  if (outcome.code === 'ProjectionStale' && mayBeStale && parent.retainedFrom > 1) return undefined;
+  expectMatch('the outcome of forking', outcome.code && outcome, undefined);
+  return outcome.value as unknown as Store;
 }
 
 export const forks = feature({
@@ -42,13 +55,8 @@ export const forks = feature({
           async run({ back, calls }) {
             for (const parent of world.stores) {
               const at = Math.max(model.head - back, world.oldestCertain(parent) - 1);
-              const outcome = await attemptAsync(() => parent.fork({ at }));
-              // Old rows may not fit an index that was added since, and a rebuild may need batches that are gone.
-              if (outcome.code === 'UniqueViolation' && at < model.head && world.features.has('indexes')) continue;
-              const mayBeStale = at < world.derivedFrom || (at < model.head && world.features.has('rebuilds'));
-              if (outcome.code === 'ProjectionStale' && mayBeStale && parent.retainedFrom > 1) continue;
-              expectMatch('the outcome of forking', outcome.code && outcome, undefined);
-              const fork = outcome.value as unknown as Store;
+              const fork = await forkAt(world, parent, at);
+              if (fork === undefined) continue;
               await checkOrigin(fork, parent, at);
               attempt(() => fork.transact((tx) => transactions.runCalls(tx, { calls })));
               fork.check();

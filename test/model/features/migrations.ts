@@ -17,6 +17,7 @@ export const migrations = feature({
       world.reopen(() => {
         const migration = (row: Row, name: string): Row => (name === table ? convert(row) : row);
         redefine();
+        world.redefinedAt = world.model.head;
         world.migrations.push(migration);
         world.model.rewriteRows(migration);
         tookEffect();

@@ -56,6 +56,7 @@ export const recordedCommands = feature({
     }
 
     return {
+      commands: { visit },
       options: (tables) => ({ tables: { ...tables, ...sessionTables() } }),
       steps: {
         'send a recorded command': step({

@@ -45,6 +45,7 @@ export const restore = feature({
       for (const migration of world.migrations.slice(migrations)) model.rewriteRows(migration);
       model.keptFrom = model.head + 1;
       await world.catchUp();
+      world.redefinedAt = world.constrainedAt = model.head;
       world.derivedFrom = world.writer.head;
       for (const part of world.parts) await part.onRestored?.();
       tookEffect();

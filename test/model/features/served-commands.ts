@@ -6,6 +6,7 @@ import { serve, sessionTables, type CommandOutcome, type ServerHandler } from '.
 import { platform } from '../../../src/platform/platform.js';
 import type { TestRandom } from '../../support/random/test-random.js';
 import { feature } from '../harness/feature.js';
+import { SHARED } from '../harness/kinds.js';
 import { anyOf, expectMatch, expectTrue } from '../harness/match.js';
 import type { Draft } from '../harness/model.js';
 import { Refusal } from '../harness/outcome.js';
@@ -67,7 +68,7 @@ export const servedCommands = feature({
       const limits = { outcomeBytesPerUser: limit, requestsPerSecond: Infinity };
       const authenticate = ({ headers }: Request) => ({ user: { id: headers.get('user') } });
       const onError = (error: unknown): unknown => errors.push(error);
-      const record = world.features.has('recorded commands');
+      const record = world.features.has('recorded commands') || (world.is(SHARED) && world.features.has('replays'));
       const all = { ...options, commands, record, limits, retention: { idMs: ID_MS }, authenticate, onError };
       if (!handlers.has(store)) handlers.set(store, serve(served as never, all as never));
       return handlers.get(store)!;
@@ -152,6 +153,7 @@ export const servedCommands = feature({
     });
 
     return {
+      commands,
       options: (tables) => ({
         tables: { ...tables, ...sessionTables() },
         ...(world.kind === 'state machine' && { commands }),

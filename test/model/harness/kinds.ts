@@ -26,6 +26,8 @@ export interface Site {
 export interface Deployment {
   /** The first one is written to, the last one is read from. */
   readonly stores: Store[];
+  /** Of a state machine: its own command, and the entries since it was opened or restored. */
+  readonly replicated?: { readonly commands: object; readonly entries: readonly object[] };
   transact(body: (tx: Tx) => unknown, options: object): Committed | Promise<Committed>;
   /** What `serve` gets for a store, and the options that it needs for commands. */
   served(store: Store): { readonly served: object; readonly propose?: (data: Uint8Array) => unknown };
@@ -117,20 +119,23 @@ const withReplica: Open = async (site, snapshot) => {
 /** Two nodes, of which the second keeps next to no history. A command is the number of a body. */
 const stateMachines: Open = async (site, snapshot) => {
   const bodies: ((tx: Tx) => unknown)[] = [];
+  const run = commandOn({})(t.number, (tx, body) => bodies[body]!(tx as never) as never);
+  const entries: object[] = [];
   const nodes = [{}, { keep: { batches: 2 } }].map((own) => {
     const { clock: _, ...options } = following(site.options());
-    const run = commandOn(options['tables'] as Tables)(t.number, (tx, body) => bodies[body]!(tx as never) as never);
     const commands = { ...(options['commands'] as object | undefined), run };
     return createFsm<Tables, { run: typeof run }>({ ...options, ...own, lineage: 'model', commands } as never);
   });
   const [leader] = nodes as [(typeof nodes)[0]];
   const restore = async (bytes: Uint8Array): Promise<void> => {
     for (const node of nodes) await node.restore(bytes);
+    entries.length = 0;
   };
   if (snapshot !== undefined) await restore(snapshot);
   const propose = (data: Uint8Array) => {
     // Raft uses some indexes for itself.
     const entry = { index: leader.appliedIndex + 2, term: 1, data };
+    entries.push(entry);
     const [answer, other] = nodes.map((node) => node.apply(entry));
     expectMatch('the answer of another node', other, answer);
     return answer!;
@@ -138,6 +143,7 @@ const stateMachines: Open = async (site, snapshot) => {
   for (const data of leader.setupEntries({ at: site.now() })) propose(data);
   return {
     ...deploymentOf(...nodes.map((node) => node.store).toReversed()),
+    replicated: { commands: { run }, entries },
     transact(body) {
       const answer = propose(leader.encode('run', bodies.push(body) - 1, { at: site.now() }));
       if (answer.status === 'accepted') return { offset: answer.offset, result: answer.value };

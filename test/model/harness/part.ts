@@ -21,6 +21,8 @@ export interface Part extends Rules {
   options?(tables: Tables): object;
   /** Options of its log. */
   logOptions?(): object;
+  /** The commands that its servers run. */
+  readonly commands?: object;
 
   /** What a program can do. Names are unique among all features. */
   readonly steps?: Readonly<Record<string, Step>>;

@@ -39,7 +39,14 @@ export class World implements Site {
   readonly migrations: Parameters<Model['rewriteRows']>[0][] = [];
   /** Before this offset, the tables of projections may be refused with `ProjectionStale`. */
   derivedFrom = 0;
+  /** Up to this offset, transactions ran with other tables, migrations or unique indexes than they would now. */
+  redefinedAt = 0;
+  /** Up to this offset, rows may violate a unique index that was added since. */
+  constrainedAt = 0;
+  /** The texts that erasures have removed for certain. */
+  readonly erasedTexts = new Set<string>();
   #dir: string | undefined;
+  readonly #dirs: string[] = [];
   #isOpen = false;
   /** Options of the stores that are being opened. */
   readonly #passed: unknown[] = [];
@@ -78,7 +85,14 @@ export class World implements Site {
   }
 
   dir(): string {
-    return (this.#dir ??= mkdtempSync(join(tmpdir(), 'memoir-model-')));
+    return (this.#dir ??= this.newDir());
+  }
+
+  /** An empty folder, which is removed at the end of the program. */
+  newDir(): string {
+    const dir = mkdtempSync(join(tmpdir(), 'memoir-model-'));
+    this.#dirs.push(dir);
+    return dir;
   }
 
   defineTables(): Tables {
@@ -190,7 +204,7 @@ export class World implements Site {
       await this.#close();
     } finally {
       this.timers.dispose();
-      if (this.#dir !== undefined) rmSync(this.#dir, { recursive: true, force: true });
+      for (const dir of this.#dirs) rmSync(dir, { recursive: true, force: true });
     }
   }
 

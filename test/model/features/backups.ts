@@ -1,0 +1,98 @@
+// A backup that is updated now and then, while the store runs. Each of its moments restores to the model's state there.
+import { openStore, type Projection } from '../../../src/entries/index.js';
+import { fileLog, type RestoredLog } from '../../../src/entries/log-file.js';
+import { feature } from '../harness/feature.js';
+import { IN_FILES } from '../harness/kinds.js';
+import { anyOf, expectMatch, expectTrue } from '../harness/match.js';
+import { attemptAsync } from '../harness/outcome.js';
+import { step } from '../harness/part.js';
+import type { Store, Tables } from '../harness/store-types.js';
+import { expectNotInFiles } from './erased-texts.js';
+
+interface Backup {
+  readonly dir: string;
+  readonly head: number;
+  /** The oldest state that it must have. */
+  readonly oldest: number;
+  /** What has happened to the source since the update. The model then no longer has the states of the backup. */
+  source?: 'erased' | 'restored';
+}
+
+export const backups = feature({
+  name: 'backups',
+  kinds: IN_FILES,
+  start(world, tookEffect) {
+    const { model } = world;
+    let backup: Backup | undefined;
+
+    const logIn = (dir: string) => fileLog({ dir, fsync: 'never' });
+
+    function expectedRefusal(): unknown {
+      if (backup?.source === 'restored') return 'LineageChanged';
+      const mayHaveGap = backup !== undefined && world.oldestCertain() > backup.head + 1;
+      return mayHaveGap ? anyOf('OffsetCompacted', undefined) : undefined;
+    }
+
+    async function update(): Promise<Backup> {
+      const dir = backup?.dir ?? world.newDir();
+      const { code, value } = await attemptAsync(() => logIn(world.dir()).updateBackup(dir));
+      expectMatch('the error of updating a backup', code, expectedRefusal());
+      if (value === undefined) {
+        backup = undefined;
+        return update();
+      }
+      const { head, isReplaced } = value;
+      expectTrue('a backup lacks batches', head >= model.head, value);
+      expectMatch('whether a backup is replaced', isReplaced, backup?.source === 'erased');
+      // The store may have deleted expired rows meanwhile.
+      await world.settle();
+      expectNotInFiles(model, dir, [...world.erasedTexts]);
+      const oldest = backup === undefined || isReplaced ? world.oldestCertain() - 1 : backup.oldest;
+      if (head > 0) tookEffect();
+      return (backup = { dir, head, oldest });
+    }
+
+    async function restore({ dir: from, head, oldest }: Backup, back: number): Promise<void> {
+      const at = Math.max(head - back, oldest);
+      const dir = world.newDir();
+      const restored = await logIn(dir).restore(from, { at });
+      expectMatch('the head of a restored backup', restored.head, at);
+      expectNotInFiles(model, dir, [...world.erasedTexts]);
+      await checkRestored(restored);
+    }
+
+    async function checkRestored({ dir, floor, head: at, staleProjections }: RestoredLog): Promise<void> {
+      const own = { log: logIn(dir), clock: () => model.entries[at]!.at, expiry: 'transactions' };
+      const options = world.options();
+      const outcome = await attemptAsync(() => openStore({ ...options, ...own } as never));
+      if (outcome.code === 'UniqueViolation' && at < world.constrainedAt) return;
+      // A projection that had another version then may need batches that are gone.
+      if (outcome.code === 'ProjectionStale' && world.redefinitions > 0 && floor > 1) return;
+      expectMatch('the outcome of opening a restored backup', outcome.code && outcome, undefined);
+      await using store = outcome.value as unknown as Store;
+      expectTrue('a restored backup has the old lineage', store.lineage !== world.writer.lineage, store.lineage);
+      const projections = (options['projections'] ?? []) as Projection<Tables>[];
+      for (const one of projections) if (staleProjections!.includes(one.name)) await store.rebuild(one);
+      store.read((db) => world.checkView(db, at));
+      if (at > 0) tookEffect();
+    }
+
+    return {
+      steps: {
+        'update the backup': step({ weight: 2, run: async () => void (await update()) }),
+        'restore the backup to a moment': step({
+          weight: 2,
+          draw: (random) => random.below(10),
+          run: async (back) =>
+            restore(backup !== undefined && backup.source === undefined ? backup : await update(), back),
+        }),
+      },
+      onErased() {
+        if (backup !== undefined) backup.source ??= 'erased';
+      },
+      onRestored() {
+        if (backup !== undefined) backup.source = 'restored';
+      },
+    };
+  },
+});

@@ -1,0 +1,76 @@
+// Replays from any retained offset. With unchanged handlers, nothing differs, and the fork reaches the model's state.
+import * as t from 'io-ts';
+
+import { commandOn } from '../../../src/entries/commands.js';
+import { replay } from '../../../src/entries/replay.js';
+import { feature } from '../harness/feature.js';
+import { expectMatch, matches } from '../harness/match.js';
+import { difference, type Model } from '../harness/model.js';
+import { step } from '../harness/part.js';
+import type { Store } from '../harness/store-types.js';
+import { STREAMS } from './events.js';
+import { forkAt } from './forks.js';
+
+/** A replay needs at least one command. */
+const unused = commandOn({})(t.null, () => undefined);
+
+/** The last batch that has put a row back as it was before expiry. It has no change of that row: see docs/replay.md. */
+function lastPutBack({ entries }: Model): number {
+  return entries.findLastIndex(({ found, state }, offset) =>
+    difference(entries[offset - 1]?.state ?? {}, found).some(({ table, key, before }) =>
+      matches(state[table]?.[key], before),
+    ),
+  );
+}
+
+export const replays = feature({
+  name: 'replays',
+  start(world, tookEffect) {
+    const { model } = world;
+
+    /** Without commands, all batches are merged. */
+    async function replayTo(parent: Store, fork: Store, to: number, hasCommands: boolean): Promise<void> {
+      const { replicated } = world.deployment;
+      const all = Object.assign({}, replicated?.commands, ...world.parts.map((part) => part.commands)) as object;
+      const options = { ...replicated, onto: fork, to, commands: { unused, ...(hasCommands && all) } };
+      const { differences, rows, verdict, counts } = world.share(await replay(parent, options as never), 'copy');
+      expectMatch('the report of a replay', { differences, rows }, { differences: [], rows: [] });
+      if (hasCommands) expectMatch('the verdict of a replay', verdict, counts.replayed > 0 ? 'same' : 'untested');
+      fork.read((db) => world.checkView(db, to));
+      for (const name of STREAMS) {
+        const events = model.events(to).filter(({ stream }) => stream === name);
+        expectMatch('the head of a stream after a replay', fork.stream(name).head, events.length);
+      }
+    }
+
+    return {
+      steps: {
+        replay: step({
+          weight: 2,
+          draw: (random) => ({ back: random.between(1, 16), ofReader: random.bool(0.7) }),
+          async run({ back, ofReader }) {
+            const parent = ofReader ? world.reader : world.writer;
+            const at = Math.max(
+              model.head - back,
+              world.oldestCertain(parent) - 1,
+              world.constrainedAt,
+              lastPutBack(model),
+            );
+            const fork = await forkAt(world, parent, at);
+            if (fork === undefined) return;
+            // Up to there, the same handlers found other rows or definitions.
+            const changedAt = Math.max(
+              world.redefinedAt,
+              model.entries.findLastIndex(({ erased }) => erased),
+            );
+            if (changedAt > at) await replayTo(parent, fork, changedAt, false);
+            await replayTo(parent, fork, model.head, true);
+            fork.check();
+            await fork.close();
+            if (at < model.head) tookEffect();
+          },
+        }),
+      },
+    };
+  },
+});
