@@ -17,7 +17,7 @@ export function isProjectionTable({ settings }: FullParts, table: string): boole
   return owner !== undefined && !(owner.tables.has(owner.name) && table.startsWith(`${owner.name}.`));
 }
 
-/** True if a batch has only changed timers and memoir's own tables. No rows have expired in it, even if they were due. */
+/** True if a batch has only changed timers and memoir's own tables. No rows have expired in it, even if due. */
 export function isBookkeeping(parts: FullParts, { changes, events }: AnyBatch): boolean {
   return events.length === 0 && changes.every(({ table }) => table === TIMERS_TABLE || !isProgramTable(parts, table));
 }
