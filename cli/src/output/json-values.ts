@@ -1,5 +1,6 @@
 import { namedIn, type FieldShape, type Row, type Shape } from '../data/schema.js';
 import { keepsItsDigits, LongNumber } from './exact-numbers.js';
+import { isDay } from '../options/time.js';
 
 // Rows as JSON that people and other programs understand: dates as ISO strings, bytes as base64url, bigints as strings
 // of digits. The shape of a value tells them from other strings. Where it cannot, in plain data and in unions such as
@@ -257,10 +258,12 @@ function readSpecialNumber(json: unknown): number {
 }
 
 /** Date, time and zone, as `toISOString` and most other programs write them. */
-const INSTANT = /^([+-]\d{6}|\d{4})-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d{1,3}0*)?)?(Z|[+-]\d\d:?\d\d)$/;
+const INSTANT =
+  /^((?:[+-]\d{6}|\d{4})-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3}0*)?)?)(?:Z|([+-]\d\d)(?::?(\d\d))?)$/;
 
 export function readInstant(text: string): Date {
-  const date = new Date(INSTANT.test(text) ? text.replace(' ', 'T').replace(/([+-]\d\d)(\d\d)$/, '$1:$2') : NaN);
+  const [, day, clock, hours = '+00', minutes = '00'] = INSTANT.exec(text) ?? [];
+  const date = new Date(day !== undefined && isDay(day) ? `${day}T${clock}${hours}:${minutes}` : NaN);
   if (Number.isNaN(date.getTime()))
     throw new ValueProblem(`is ${JSON.stringify(text)}: write a time like 2026-03-01T10:30:00Z`);
   return date;
