@@ -17,7 +17,7 @@ export type { StoredRecording } from '../features/recorded-commands/stored-recor
 export type { CommandNames, CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { AnyBatch, AnyChange } from '../log/batch.js';
 export { RECORDING, withoutRecording } from '../log/command-record.js';
-export { offsetAtTime } from '../log/format/stored-entries.js';
+export { offsetAtTime, timeOfHead } from '../log/format/stored-entries.js';
 export { onAbort, unlessAborted } from '../platform/abort.js';
 export { detached } from '../platform/async-context.js';
 export { binarySearch } from '../platform/binary-search.js';

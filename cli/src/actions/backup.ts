@@ -1,5 +1,7 @@
+import { timeOfHead } from 'memoir/internal';
 import { fileLog, type RestoredLog } from 'memoir/log/file';
 
+import { OWN_LIBRARY } from '../data/definitions.js';
 import { Folder, isBeingReplaced } from '../data/folder.js';
 import { folderAt, locate, type DataOptions } from '../data/locate.js';
 import { parseTime } from '../data/source.js';
@@ -51,9 +53,7 @@ async function copyToFolder(
   const report = await copy<RestoredLog>(terminal, source, target, (onRead) =>
     source instanceof PostgresLog ? source.existing.backup(to, onRead) : copyFolder(onRead),
   );
-  await terminal.write(
-    `${options.json === true ? JSON.stringify(report) : copyText(target, report, sizeOf(report))}\n`,
-  );
+  await printCopy(terminal, target, report, sizeOf(report), options);
   warnOfStale(terminal, report.staleProjections ?? []);
 }
 
@@ -76,7 +76,7 @@ async function copyToPostgres(terminal: Terminal, from: string, url: string, opt
     bytes,
     ...(at !== undefined && { staleProjections }),
   };
-  await terminal.write(`${options.json === true ? JSON.stringify(report) : copyText(target, report, bytes)}\n`);
+  await printCopy(terminal, target, report, bytes, options);
   warnOfStale(terminal, staleProjections);
   if (needsAvro(summary))
     terminal.warn('memoir: its rows are in Avro: pass `codec: avro` from memoir/avro to postgresLog');
@@ -111,6 +111,26 @@ async function copy<A>(
   }
 }
 
-function copyText({ label }: StoredLog, range: Pick<Contents, 'floor' | 'head'>, bytes: number): string {
-  return `${label}: ${rangeText(range)}, ${formatBytes(bytes)}`;
+/** The time of the last batch shows whether a backup is out of date. */
+async function printCopy(
+  terminal: Terminal,
+  target: StoredLog,
+  report: Pick<Contents, 'floor' | 'head'>,
+  bytes: number,
+  { json }: Options,
+): Promise<void> {
+  const time = await timeOfLastBatch(target);
+  const lastBatchAt = time === undefined ? undefined : new Date(time).toJSON();
+  const last = lastBatchAt === undefined ? '' : `, last batch at ${lastBatchAt}`;
+  const text = `${target.label}: ${rangeText(report)}, ${formatBytes(bytes)}${last}`;
+  await terminal.write(`${json === true ? JSON.stringify({ ...report, lastBatchAt }) : text}\n`);
+}
+
+async function timeOfLastBatch(stored: StoredLog): Promise<number | undefined> {
+  const log = await (await stored.toRead(OWN_LIBRARY)).follow();
+  try {
+    return await timeOfHead(log);
+  } finally {
+    await log.close();
+  }
 }

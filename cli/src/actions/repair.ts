@@ -2,6 +2,7 @@ import { fileLog } from 'memoir/log/file';
 
 import { inspectFolder } from '../data/folder.js';
 import { locate, type DataOptions } from '../data/locate.js';
+import { EXIT, Failure } from '../failure.js';
 import { sizeOf } from '../output/byte-size.js';
 import { rangeText } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
@@ -20,9 +21,11 @@ export async function runRepair(
   const summary = await inspectFolder(dir);
   const { bytes } = new ReadProgress(terminal, `repairing ${dir}`, sizeOf(summary));
   const { before, after, aside, dropped } = await fileLog({ dir, onRead: bytes }).repair();
-  if (json) return await terminal.write(`${JSON.stringify({ before, after, aside, dropped })}\n`);
+  if (json) await terminal.write(`${JSON.stringify({ before, after, aside, dropped })}\n`);
+  const moved = aside === undefined ? '' : `. Moved to ${aside}: ${dropped.join(', ')}`;
+  if (after.missing !== undefined)
+    throw new Failure(EXIT.damaged, `${dir} still lacks ${after.missing.join(', ')}: use another backup${moved}`);
+  if (json) return;
   const range = rangeText(after);
-  await terminal.write(
-    aside === undefined ? `nothing to repair: ${range}\n` : `kept ${range}. Moved to ${aside}: ${dropped.join(', ')}\n`,
-  );
+  await terminal.write(before.isWhole ? `nothing to repair: ${range}\n` : `kept ${range}${moved}\n`);
 }

@@ -25,19 +25,28 @@ export async function runVerify(
   if (json) await terminal.write(`${JSON.stringify({ ...report, hasInterruptedAppend: isTorn })}\n`);
   else await terminal.write(reportText(report, isTorn));
   if (report.isWhole || isTorn) return;
+  if (!hasState(report)) throw new Failure(EXIT.damaged, `${dir} is damaged beyond repair: use another backup`);
   throw new Failure(EXIT.damaged, `${dir} is damaged. "memoir repair ${dir}" keeps batches up to ${report.head}`);
+}
+
+/** True if a store can be opened from what a repair keeps. */
+function hasState({ files, floor }: LogReport): boolean {
+  return floor === 1 || files.some(({ kind, fault }) => kind === 'snapshot' && fault === undefined);
 }
 
 /**
  * True if the only fault is an append that is under way, or that a crash has interrupted: a reader of the log, which
  * tells that from damage, accepts the log.
  */
-async function hasTornTail(dir: string, { files, lost }: LogReport): Promise<boolean> {
+async function hasTornTail(dir: string, { files, lost, missing }: LogReport): Promise<boolean> {
   const newest = files.findLast(({ kind }) => kind === 'segment');
   const faults = files.filter(({ fault }) => fault !== undefined);
-  if (lost !== undefined || faults.some((file) => file !== newest)) return false;
+  if (lost !== undefined || missing !== undefined || faults.some((file) => file !== newest)) return false;
   try {
     const reader = await fileLog({ dir }).follow();
+    // It reports damage at the end once it has seen it three times.
+    await reader.look();
+    await reader.look();
     await reader.close();
     return true;
   } catch {
@@ -45,7 +54,8 @@ async function hasTornTail(dir: string, { files, lost }: LogReport): Promise<boo
   }
 }
 
-function reportText({ files, indexes = [], floor, head, lost, isWhole }: LogReport, isTorn: boolean): string {
+function reportText(report: LogReport, isTorn: boolean): string {
+  const { files, indexes = [], floor, head, lost, missing = [], isWhole } = report;
   const width = Math.max(...files.map(({ file }) => file.length));
   const lines = files.map(({ file, kind, entries, fault }) => {
     const what = kind === 'segment' ? `${entries} ${entries === 1 ? 'batch' : 'batches'}` : 'snapshot';
@@ -58,6 +68,7 @@ function reportText({ files, indexes = [], floor, head, lost, isWhole }: LogRepo
   }
   if (lost !== undefined)
     lines.push(`batches ${lost.from} to ${lost.to} are missing, but a snapshot has the state after`);
+  for (const what of missing) lines.push(`MISSING: ${what}`);
   if (isWhole || isTorn) lines.push(`all intact: ${rangeText({ floor, head })}`);
   return `${lines.map(printable).join('\n')}\n`;
 }

@@ -34,6 +34,19 @@ export async function offsetAtTime(log: Entries, time: number): Promise<number> 
   return low - 1;
 }
 
+/**
+ * The time of the newest batch; undefined if the log has none, or is not that of a store.
+ *
+ * @example
+ * ```ts ignore it needs a log
+ * const time = await timeOfHead(await plan.follow());
+ * ```
+ */
+export async function timeOfHead(log: Entries): Promise<number | undefined> {
+  const entry = await entryAt(log, log.head);
+  return entry?.schema.notes['memoir.schema'] === undefined ? undefined : timeOf(entry);
+}
+
 export function timeOf({ body }: LogEntry): number {
   return readBatchHead(new ByteReader(body)).at;
 }

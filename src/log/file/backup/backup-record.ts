@@ -3,6 +3,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import { readIfExists, writeAtomically } from '../files/atomic-write.js';
 import { BACKUP_RECORD } from '../files/file-names.js';
 import type { Disk } from '../host/disk.js';
+import { manifestOf, type BackupManifest } from './backup-manifest.js';
 
 /** What a backup knows of its source, as that was when the last copy began. Only a folder with it can be updated. */
 export interface BackupRecord {
@@ -10,11 +11,13 @@ export interface BackupRecord {
   /** A number that grows with each erasure. */
   readonly erasure: number;
   readonly head: number;
+  /** Absent if the backup was opened for writing or repaired since its last update. */
+  readonly manifest?: BackupManifest | undefined;
 }
 
 export async function writeBackupRecord(disk: Disk, dir: string, source: BackupRecord): Promise<void> {
-  const { lineage, erasure, head } = source;
-  const text = JSON.stringify({ lineage, erasure, head });
+  const { lineage, erasure, head, manifest } = source;
+  const text = JSON.stringify({ lineage, erasure, head, manifest });
   await writeAtomically(disk, dir, BACKUP_RECORD, [new TextEncoder().encode(`${text}\n${checksum(text)}\n`)]);
 }
 
@@ -26,6 +29,35 @@ export async function readBackupRecord(disk: Disk, dir: string): Promise<BackupR
   const [text = '', crc] = new TextDecoder().decode(bytes).split('\n');
   if (crc === checksum(text)) return JSON.parse(text) as BackupRecord;
   throw new MemoirError('Damaged', `${file} is damaged: back up to a new folder`, { file, byte: 0 });
+}
+
+/** Records that a folder has all of its source. @param written the record that it has now */
+export async function completeBackup(
+  disk: Disk,
+  dir: string,
+  source: BackupRecord,
+  written?: BackupRecord,
+): Promise<void> {
+  const manifest = await manifestOf(disk, dir, source.head);
+  if (JSON.stringify(manifest) !== JSON.stringify(written?.manifest))
+    await writeBackupRecord(disk, dir, { ...source, manifest });
+}
+
+/** The record, if it has a manifest. A damaged one is no reason to refuse intact data. */
+export async function readCompletedBackup(disk: Disk, dir: string): Promise<BackupRecord | undefined> {
+  try {
+    const record = await readBackupRecord(disk, dir);
+    return record?.manifest === undefined ? undefined : record;
+  } catch (error) {
+    if (error instanceof MemoirError && error.code === 'Damaged') return undefined;
+    throw error;
+  }
+}
+
+/** Call before anything but an update changes the files of a folder. */
+export async function removeManifest(disk: Disk, dir: string): Promise<void> {
+  const record = await readCompletedBackup(disk, dir);
+  if (record !== undefined) await writeBackupRecord(disk, dir, { ...record, manifest: undefined });
 }
 
 function checksum(text: string): string {

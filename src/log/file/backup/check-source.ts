@@ -3,7 +3,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import { entryAt, timeOf } from '../../format/stored-entries.js';
 import { isSameLog } from '../../lineage.js';
 import type { BackupRecord } from './backup-record.js';
-import type { FrozenLog } from './copy-contents.js';
+import { originOf, type FrozenLog } from './copy-contents.js';
 import type { FolderEnd } from './folder-end.js';
 
 export interface FoundBackup {
@@ -13,29 +13,32 @@ export interface FoundBackup {
 }
 
 /** Refuses a source that does not continue the history in a backup. @throws `LineageChanged`, `OffsetCompacted` */
-export async function checkSource({ log }: FrozenLog, backup: FoundBackup): Promise<void> {
+export async function checkSource(source: FrozenLog, backup: FoundBackup): Promise<void> {
   const { dir, record, end } = backup;
+  const { log } = source;
+  const origin = originOf(source);
   const head = end.last.offset;
   const refusal = (cause: string, code: 'LineageChanged' | 'OffsetCompacted' = 'LineageChanged'): MemoirError =>
     new MemoirError(code, `${dir} was not updated: ${cause}. Keep it, and back up to a new folder`, {
       file: dir,
       head,
     });
-  if (!isSameLog(log.lineage, record.lineage))
+  if (!isSameLog(origin.lineage, record.lineage))
     throw refusal('the source is another log, or was restored, repaired or emptied');
   if (head > record.head) throw refusal('a program has written to it');
   if (log.head < head) throw refusal(`it has the batches up to ${head}, but the source ends with ${log.head}`);
   if (log.floor > head + 1)
     throw refusal(`the source has removed the batches ${head + 1} to ${log.floor - 1}`, 'OffsetCompacted');
-  if (log.erasure < record.erasure || !(await hasLastEntry(log, backup)))
+  if (origin.erasure < record.erasure || !(await hasLastEntry(source, backup)))
     throw refusal(`the source does not continue its batch ${head}`);
 }
 
 /** The lineage is not enough: a crash keeps a part of it, and a disk that is rolled back keeps all of it. */
-async function hasLastEntry(log: FrozenLog['log'], { record, end }: FoundBackup): Promise<boolean> {
+async function hasLastEntry(source: FrozenLog, { record, end }: FoundBackup): Promise<boolean> {
   const { entry, last } = end;
-  const original = await entryAt(log, last.offset);
-  if (entry === undefined || original === undefined) return last.offset === 0 || log.lineage === record.lineage;
+  const { lineage, erasure } = originOf(source);
+  const original = await entryAt(source.log, last.offset);
+  if (entry === undefined || original === undefined) return last.offset === 0 || lineage === record.lineage;
   // An erasure can change all of a batch but its offset and its time.
-  return log.erasure === record.erasure ? equalBytes(entry.body, original.body) : timeOf(entry) === timeOf(original);
+  return erasure === record.erasure ? equalBytes(entry.body, original.body) : timeOf(entry) === timeOf(original);
 }

@@ -5,6 +5,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import type { ByteLog, ConsumerPosition, LogEntry, ReadableLog, WrittenSchema } from '../../byte-log.js';
 import { batchFormat } from '../../format/batch-schema.js';
 import { codecOf, schemaInNotes } from '../../format/schema-notes.js';
+import type { BackupRecord } from './backup-record.js';
 import { missingStateError, readIntactSnapshot, usableSnapshots } from './verify-contents.js';
 
 /** A log as it was at one moment, whatever its program appends, compacts or erases afterwards. */
@@ -13,6 +14,14 @@ export interface FrozenLog {
   readonly positions: readonly ConsumerPosition[];
   /** True if consumers continue from their positions in the copy. Otherwise, these become invalid. */
   readonly movesConsumers?: boolean;
+  /** If the log is a backup itself. */
+  readonly record?: BackupRecord | undefined;
+}
+
+/** A backup stands for its source: its own lineage changes with each erasure there. */
+export function originOf({ log, record }: FrozenLog): BackupRecord {
+  const { lineage, erasure } = record ?? log;
+  return { lineage, erasure, head: log.head };
 }
 
 /** The part of a log that a copy writes to. */

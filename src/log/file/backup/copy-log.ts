@@ -12,9 +12,11 @@ import { logFilesOf } from '../recovery/log-reset.js';
 import { isReplacing } from '../recovery/replacement-files.js';
 import { readShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import { verifyFileLog, type LogReport } from '../repair/verify.js';
-import { writeBackupRecord, type BackupRecord } from './backup-record.js';
+import { missingFiles } from './backup-manifest.js';
+import { completeBackup, readCompletedBackup, type BackupRecord } from './backup-record.js';
 import { contentsFolder, contentsId, newestHeader } from './contents-id.js';
 import { checkEmpty, checkOutside, removeAll, removeCopy } from './folders.js';
+import { causeOfDamage, checkComplete, damagedFileError } from './source-damage.js';
 import { partialFolder, type CopyKind } from './write-folder.js';
 
 const CHUNK_BYTES = 2 ** 20;
@@ -39,6 +41,7 @@ export async function copyLog(settings: FileLogSettings, from: string, to: strin
     await checkEmpty(disk, to);
     await disk.makeDir(partial);
     const source = await copyUntilConsistent(settings, from, partial);
+    checkComplete(from, source.missing);
     // Opening the copy drops a torn write at its end.
     const copy = await openFileLog({ ...settings, dir: partial, isCopy: true });
     await copy.close();
@@ -54,21 +57,23 @@ export async function copyLog(settings: FileLogSettings, from: string, to: strin
       });
     await removeFaultyIndexes(disk, partial);
     const report = await verifyFileLog(host, partial, codecs);
-    const fault = report.files.find((file) => file.fault !== undefined);
-    if (!report.isWhole) throw new Error(`${fault?.file ?? 'its end'} is damaged: ${fault?.fault?.message ?? ''}`);
-    if (kind === 'backup') await writeBackupRecord(disk, partial, { ...source, head: report.head });
+    checkComplete(from, report.missing ?? []);
+    if (!report.isWhole) throw damagedFileError(report) ?? new Error('the disk has not stored what was written');
+    if (kind === 'backup') await completeBackup(disk, partial, { ...source, head: report.head });
     await disk.rename(partial, to);
     await disk.syncDir(dirname(partial));
     return { ...report, dir: to };
   } catch (error) {
     await removeCopy(disk, partial).catch(() => undefined);
-    throw toMemoirError(inOriginal(error, partial, from), `cannot copy the log in ${from} to ${to}`);
+    const cause = await causeOfDamage(host, from, inOriginal(error, partial, from));
+    throw toMemoirError(cause, `cannot copy the log in ${from} to ${to}`);
   }
 }
 
 interface CopiedLog extends Omit<BackupRecord, 'head'> {
-  /** Where its shutdown marker says that it ends; 0 without one. */
+  /** Where its shutdown marker or manifest says that it ends; 0 without them. */
   readonly markedHead: number;
+  readonly missing: readonly string[];
 }
 
 async function copyUntilConsistent({ host }: FileLogSettings, from: string, to: string): Promise<CopiedLog> {
@@ -106,6 +111,8 @@ function inOriginal(error: unknown, copy: string, from: string): unknown {
 async function copyFiles(disk: Disk, from: string, to: string): Promise<CopiedLog | undefined> {
   const contents = await contentsId(disk, from);
   if (contents === undefined) return undefined;
+  const record = await readCompletedBackup(disk, from);
+  const missing = await missingFiles(disk, from, record?.manifest);
   const marker = await readShutdownMarker(disk, from);
   const names = await disk.list(from);
   const { segments, snapshots, start } = logFilesOf(names, marker);
@@ -135,9 +142,10 @@ async function copyFiles(disk: Disk, from: string, to: string): Promise<CopiedLo
   if (start !== undefined && segments.length === 0) await writeShutdownMarker(disk, to, start);
   const header = await newestHeader(disk, to, await disk.list(to));
   return {
-    lineage: marker?.lineage ?? header?.lineage ?? '',
-    erasure: header?.erasure ?? 0,
-    markedHead: marker?.offset ?? 0,
+    lineage: record?.lineage ?? marker?.lineage ?? header?.lineage ?? '',
+    erasure: record?.erasure ?? header?.erasure ?? 0,
+    markedHead: Math.max(marker?.offset ?? 0, record?.manifest?.head ?? 0),
+    missing,
   };
 }
 

@@ -8,7 +8,10 @@ import { hasCode, type Disk, type DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
 import { logFilesOf } from '../recovery/log-reset.js';
 import { readShutdownMarker } from '../recovery/shutdown-marker.js';
+import { missingBatches, missingFiles } from './backup-manifest.js';
+import { readCompletedBackup, type BackupRecord } from './backup-record.js';
 import { contentsFolder, contentsId } from './contents-id.js';
+import { causeOfDamage, checkComplete } from './source-damage.js';
 
 /** Attempts to open all files while the writer removes or replaces some, and the time between two of them. */
 const ATTEMPTS = 100;
@@ -36,12 +39,20 @@ export async function withFrozenFolder<A>(
     const files = new PinnedFiles(disk, dir);
     try {
       if ((await files.openAll(first)) && dir === (await contentsFolder(disk, root))) {
+        const { record, missing } = files;
+        checkComplete(path, missing);
         const log = await followFileLog({ ...host, disk: files.asDisk() }, dir);
+        // A reader takes damage in the newest segment for a running append, until it has seen it three times.
+        await log.look();
+        await log.look();
+        checkComplete(path, missingBatches(log.head, record?.manifest));
         const [newest = 0] = await log.shelf.list();
         if (newest > log.head)
           throw new MemoirError('Damaged', `${path} has lost the entries ${log.head + 1} to ${newest}`, { file: path });
-        return await use({ log, positions });
+        return await use({ log, positions, record });
       }
+    } catch (error) {
+      throw await causeOfDamage(host, dir, error);
     } finally {
       await files.close();
     }
@@ -52,6 +63,9 @@ export async function withFrozenFolder<A>(
 }
 
 class PinnedFiles {
+  /** Of a backup: its record, and the files that it lacks. */
+  record: BackupRecord | undefined;
+  missing: readonly string[] = [];
   readonly #disk: Disk;
   readonly #dir: string;
   readonly #byName = new Map<string, DiskFile>();
@@ -67,6 +81,8 @@ class PinnedFiles {
     const dir = this.#dir;
     try {
       const contents = await contentsId(disk, dir);
+      this.record = await readCompletedBackup(disk, dir);
+      this.missing = await missingFiles(disk, dir, this.record?.manifest);
       await this.#openIfExists(SHUTDOWN_MARKER);
       // Snapshots first: the segments that are listed later have the entries up to them.
       const { snapshots } = logFilesOf(await disk.list(dir), await readShutdownMarker(this.asDisk(), dir));

@@ -15,8 +15,8 @@ import {
 } from '../files/file-names.js';
 import type { Disk } from '../host/disk.js';
 import { setAsideIn } from '../recovery/replacement-files.js';
-import { writeBackupRecord } from './backup-record.js';
-import type { FrozenLog } from './copy-contents.js';
+import { completeBackup } from './backup-record.js';
+import { originOf, type FrozenLog } from './copy-contents.js';
 import { removeAll, removeCopy } from './folders.js';
 import { fillFolder, UNFINISHED, type FolderCopySettings } from './write-folder.js';
 
@@ -29,7 +29,7 @@ export async function replaceBackup(settings: FolderCopySettings, from: FrozenLo
   try {
     await disk.makeDir(staged);
     await fillFolder(settings, from, staged);
-    await writeBackupRecord(disk, staged, from.log);
+    await completeBackup(disk, staged, originOf(from));
     await disk.rename(staged, `${dir}/${NEXT_BACKUP}`);
   } catch (error) {
     await removeCopy(disk, staged).catch(() => undefined);

@@ -10,9 +10,10 @@ import { BACKUP_RECORD, NEXT_BACKUP, snapshotName } from '../files/file-names.js
 import { listIfExists, type Disk } from '../host/disk.js';
 import { fencedDisk } from '../lock/fenced-disk.js';
 import { acquireWriterLock } from '../lock/writer-lock.js';
-import { readBackupRecord, writeBackupRecord } from './backup-record.js';
+import { missingBatches, missingFiles } from './backup-manifest.js';
+import { completeBackup, readBackupRecord, writeBackupRecord } from './backup-record.js';
 import { checkSource, type FoundBackup } from './check-source.js';
-import { copyEntries, copySnapshots, type FrozenLog } from './copy-contents.js';
+import { copyEntries, copySnapshots, originOf, type FrozenLog } from './copy-contents.js';
 import { CopyWriter } from './copy-writer.js';
 import { readFolderEnd } from './folder-end.js';
 import { removeAll } from './folders.js';
@@ -71,6 +72,7 @@ async function updateLocked(settings: FolderCopySettings, read: ReadSource, dir:
   await finishReplacingBackup(disk, dir);
   const record = await readBackupRecord(disk, dir);
   const backup = record && { dir, record, end: await readFolderEnd(settings.host, dir) };
+  if (backup !== undefined) await checkBackup(disk, backup);
   const update = backup && (await read((source) => copyNew(settings, source, backup), backup.end.last.offset));
   if (update !== undefined) return update;
   return read(async (source) => {
@@ -82,6 +84,12 @@ async function updateLocked(settings: FolderCopySettings, read: ReadSource, dir:
   });
 }
 
+async function checkBackup(disk: Disk, { dir, record: { manifest }, end }: FoundBackup): Promise<void> {
+  const missing = [...(await missingFiles(disk, dir, manifest)), ...missingBatches(end.last.offset, manifest)];
+  if (missing.length > 0)
+    throw new MemoirError('Damaged', `${dir} lacks ${missing.join(', ')}: back up to a new folder`, { file: dir });
+}
+
 /** Returns undefined if that is not enough, because the source has erased values. */
 async function copyNew(
   settings: FolderCopySettings,
@@ -91,14 +99,18 @@ async function copyNew(
   const { log, positions } = source;
   const { dir, record, end } = backup;
   await checkSource(source, backup);
-  if (log.erasure !== record.erasure) return undefined;
-  if (log.head !== record.head || log.lineage !== record.lineage) await writeBackupRecord(settings.host.disk, dir, log);
+  const { disk } = settings.host;
+  const origin = originOf(source);
+  if (origin.erasure !== record.erasure) return undefined;
+  if (log.head !== record.head || origin.lineage !== record.lineage)
+    await writeBackupRecord(disk, dir, { ...record, ...origin });
   const writer = new CopyWriter(settings.host, dir, end);
   await copyEntries(settings, log, writer, end.last.offset + 1);
   await writer.flush();
   if (!equalBytes(encodePositions(positions), encodePositions(await writer.positions.load())))
     await writer.positions.save(positions);
   await updateSnapshots(settings, source, writer, backup);
+  await completeBackup(disk, dir, origin, record);
   return { dir, floor: end.floor, head: log.head, copied: log.head - end.last.offset, isReplaced: false };
 }
 
@@ -117,4 +129,6 @@ async function updateSnapshots(
   const needed = end.floor > 1 ? present.findLast((offset) => offset >= end.floor - 1) : undefined;
   const removed = present.filter((offset) => offset !== needed && !offered.includes(offset));
   await removeAll(settings.host.disk, dir, removed.map(snapshotName));
+  // The next manifest does not allow them.
+  await settings.host.disk.syncDir(dir);
 }

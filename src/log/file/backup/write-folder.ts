@@ -10,8 +10,8 @@ import { acquireWriterLock } from '../lock/writer-lock.js';
 import { writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import { verifyFileLog, type LogReport } from '../repair/verify.js';
 import { parseDigest } from '../segments/segment-header.js';
-import { writeBackupRecord } from './backup-record.js';
-import { copyContents, type CopySettings, type FrozenLog } from './copy-contents.js';
+import { completeBackup } from './backup-record.js';
+import { copyContents, originOf, type CopySettings, type FrozenLog } from './copy-contents.js';
 import { CopyWriter } from './copy-writer.js';
 import { checkEmpty, removeCopy } from './folders.js';
 
@@ -44,7 +44,7 @@ export async function writeFolder(
     // A folder without a lock file would get another lineage when it is opened.
     await (await acquireWriterLock(settings.host, dir)).release();
     const report = await fillFolder(settings, from, dir);
-    if (kind === 'backup') await writeBackupRecord(disk, dir, from.log);
+    if (kind === 'backup') await completeBackup(disk, dir, originOf(from));
     // This fails if the target has got files meanwhile.
     await disk.rename(dir, to);
     await disk.syncDir(dirname(dir));

@@ -1,6 +1,8 @@
 import { MemoirError } from '../../../platform/errors.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
-import { snapshotsIn } from '../files/file-names.js';
+import { missingBatches, missingFiles } from '../backup/backup-manifest.js';
+import { readCompletedBackup, removeManifest } from '../backup/backup-record.js';
+import { BACKUP_RECORD, snapshotsIn } from '../files/file-names.js';
 import type { Host } from '../host/host.js';
 import type { FoundFolder } from '../lock/lock-record.js';
 import { repairLocked } from '../repair/repair.js';
@@ -17,15 +19,26 @@ export async function recoverFolder(
   found: FoundFolder,
 ): Promise<{ readonly log: RecoveredLog; readonly warning?: MemoirError }> {
   const log = await recoverLog(host, dir, found);
-  const snapshots = snapshotsIn(await host.disk.list(dir)).map(([offset]) => offset);
-  const loss = findLoss(log, snapshots, found);
-  if (log !== undefined && loss === undefined) return { log };
+  const names = await host.disk.list(dir);
+  const isBackup = names.includes(BACKUP_RECORD);
+  const snapshots = snapshotsIn(names).map(([offset]) => offset);
+  const loss = findLoss(log, snapshots, found) ?? (isBackup ? await findLossOfBackup(host, dir, log!) : undefined);
+  if (log !== undefined && loss === undefined) {
+    if (isBackup) await removeManifest(host.disk, dir);
+    return { log };
+  }
   const { after, aside } = await repairLocked(host, dir, codecs, found.isCopy);
   const kept = aside === undefined ? '' : `; files that do not fit are in ${aside}`;
   const message = `${dir} ${loss}. The log goes on from offset ${after.head}, under a new lineage${kept}`;
   const warning = new MemoirError('Damaged', message, { file: dir, offset: after.head + 1 });
   const repaired = await recoverLog(host, dir, { hasSilentWriter: false, isCopy: false });
   return { log: repaired!, warning };
+}
+
+async function findLossOfBackup({ disk }: Host, dir: string, { last }: RecoveredLog): Promise<string | undefined> {
+  const manifest = (await readCompletedBackup(disk, dir))?.manifest;
+  const missing = [...(await missingFiles(disk, dir, manifest)), ...missingBatches(last.offset, manifest)];
+  return missing.length === 0 ? undefined : `is a backup that lacks ${missing.join(', ')}`;
 }
 
 /** What a folder lacks, or undefined if a store can be opened with all that was written. */

@@ -1,5 +1,6 @@
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { lineageOfCopy } from '../../lineage.js';
+import { removeManifest } from '../backup/backup-record.js';
 import { removeIndexes } from '../segment-indexes/folder-indexes.js';
 import { removeFaultyIndexes } from '../segment-indexes/verify-indexes.js';
 import { NewerFormatError, readSegmentHeader } from '../segments/segment-header.js';
@@ -51,6 +52,7 @@ export async function repairFileLog(
       const fenced = { ...host, disk: fencedDisk(host.disk, lock) };
       const repaired = await repairLocked(fenced, dir, codecs);
       if (latest === undefined) return repaired;
+      await removeManifest(fenced.disk, dir);
       // Their segments are about to be replaced.
       await removeIndexes(fenced.disk, dir, []);
       // The original files of both repairs go to the same folder.
@@ -80,6 +82,7 @@ export async function repairLocked(
   const { report: before } = await inspectLog(host, dir, codecs, needsState);
   await removeFaultyIndexes(disk, dir);
   if (before.isWhole) return { before, after: before, dropped: [] };
+  await removeManifest(disk, dir);
   await removeTemporaryFiles(disk, dir, await disk.list(dir));
   const old = await readShutdownMarker(disk, dir).catch(() => 'unreadable' as const);
   if (old !== 'unreadable') await finishReset(disk, dir, old);

@@ -1,5 +1,7 @@
 import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
+import { missingBatches, missingFiles } from '../backup/backup-manifest.js';
+import { readCompletedBackup } from '../backup/backup-record.js';
 import { verifyIndexes, type IndexReport } from '../segment-indexes/verify-indexes.js';
 import { logFilesOf, type LogFiles } from '../recovery/log-reset.js';
 import { readShutdownMarker } from '../recovery/shutdown-marker.js';
@@ -23,12 +25,14 @@ export interface LogReport {
   /** Whether the log was closed and has not changed since. */
   readonly isClean: boolean;
   /**
-   * True if no file has a fault and no entry is lost. A torn write at the end counts as a fault of the last segment,
+   * True if no file has a fault and nothing is lost. A torn write at the end counts as a fault of the last segment,
    * though `open` repairs it.
    */
   readonly isWhole: boolean;
   /** Entries that were lost: the log ends before them, but a valid snapshot holds the state after the last of them. */
   readonly lost?: { readonly from: number; readonly to: number };
+  /** In words: what a backup has lost since its last update, or what a store needs to open the log. */
+  readonly missing?: readonly string[];
   /** Segments, then snapshots, oldest first. */
   readonly files: readonly FileReport[];
   /** The index files, if there are any. They are derived from the segments, so `isWhole` does not depend on them. */
@@ -60,6 +64,8 @@ export async function inspectLog(
   codecs: readonly ByteCodec[],
   needsState = false,
 ): Promise<InspectedLog> {
+  // Before the files, to which an update may add.
+  const record = await readCompletedBackup(host.disk, dir).catch(() => undefined);
   const names = await host.disk.list(dir).catch((cause: unknown) => {
     throw unreadableError(dir, cause);
   });
@@ -74,7 +80,13 @@ export async function inspectLog(
   const lost = newestSnapshot > newestEntry ? { from: newestEntry + 1, to: newestSnapshot } : undefined;
   const canOpen = !needsState || hasState(ranges[0], inspection.snapshots);
   const hasFault = reports.some((file) => file.fault !== undefined);
-  const isWhole = !hasFault && canOpen && lost === undefined && (marker === undefined || isClean);
+  const missing = [
+    ...(await missingFiles(host.disk, dir, record?.manifest)),
+    ...missingStart(files, ranges[0]),
+    ...missingBatches(newestEntry, record?.manifest),
+  ];
+  const isComplete = lost === undefined && missing.length === 0;
+  const isWhole = !hasFault && canOpen && isComplete && (marker === undefined || isClean);
   const range = isWhole ? ranges[0] : newestRange(inspection, host.token());
   const newest = range.segments.at(-1)?.segment.header.lineage ?? files.start?.lineage ?? '';
   const report: LogReport = {
@@ -85,7 +97,17 @@ export async function inspectLog(
     isClean,
     isWhole,
     ...(lost !== undefined && { lost }),
+    ...(missing.length > 0 && { missing }),
     files: reports,
   };
   return { report, range, files };
+}
+
+/** Describes what a store lacks before the first entry. It goes by the names, since a writer may remove files. */
+function missingStart({ segments, snapshots, start }: LogFiles, range: ValidRange): readonly string[] {
+  const before = (segments[0]?.[0] ?? (start?.offset ?? 0) + 1) - 1;
+  if (before <= 0 || snapshots.some(([offset]) => offset >= before)) return [];
+  // Entries that are not the batches of a store need no snapshot.
+  if (range.segments.some(({ segment }) => segment.header.schema.notes['memoir.schema'] === undefined)) return [];
+  return [`the batches up to ${before} or a snapshot of them`];
 }

@@ -125,6 +125,18 @@ describe('an update', () => {
       await expect(logIn(backup).updateBackup(dir)).rejects.toMatchObject({ code: 'LogNotEmpty' });
   });
 
+  it.each(['backup', 'updateBackup'] as const)('passes an erasure on to the %s of a backup', async (create) => {
+    await grow();
+    await update();
+    await logIn(backup)[create](restored);
+    for (const step of [grow, erase, grow]) {
+      await step();
+      const { head, isReplaced } = await update();
+      expect(await logIn(backup).updateBackup(restored)).toMatchObject({ head, isReplaced });
+    }
+    expect(textIn(restored)).not.toContain('Person 1.');
+  });
+
   it('continues a stored backup', async () => {
     const dir = golden('backup-of');
     const done = await logIn(join(dir, 'data')).updateBackup(join(dir, 'backup'));
@@ -156,6 +168,7 @@ describe('a restore', () => {
     ['0', []],
     ['2', [1, 2]],
     ['1970-01-01T00:00:01.5', [1]],
+    ['1970-01-01 01:00:02+01', [1, 2]],
     ['2100-01-01', [1, 2, 3]],
   ])('has the history up to %s', async (at, ids) => {
     await addTo(data, 3);
@@ -166,11 +179,19 @@ describe('a restore', () => {
   it.each([
     ['4', 'does not exist yet'],
     ['1970-01-01', 'does not reach back'],
+    ['2026-04-31T10:00', 'neither an offset nor a time'],
     ['noon', 'neither an offset nor a time'],
   ])('refuses the moment %s', async (at, text) => {
     await addTo(data, 3);
     const { code, err } = await memoir('restore', data, restored, '--at', at);
     expect([code, err, readdirSync(join(data, '..'))]).toEqual([2, expect.stringContaining(text), ['data']]);
+  });
+
+  it('prints the time of the last batch', async () => {
+    await addTo(data, 3);
+    expect((await memoir('restore', data, backup)).out).toContain('last batch at 1970-01-01T00:00:03.000Z');
+    const { out } = await memoir('restore', data, restored, '--at', '2', '--json');
+    expect(JSON.parse(out)).toMatchObject({ lastBatchAt: '1970-01-01T00:00:02.000Z' });
   });
 
   it('refuses a backup that has lost its end', async () => {
