@@ -1,5 +1,6 @@
 import type { AnyChange } from '../../log/batch.js';
 import { rowId } from '../../log/streams/net-changes.js';
+import { getOrInsert } from '../../platform/maps.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { AnyResolve, FoundConflicts } from './conflicts.js';
 import { isExpired } from './expired-changes.js';
@@ -9,6 +10,8 @@ import { writeRows, type RowWrite } from './write-rows.js';
 
 /** A change of the other side: `before` is the base, and `after` is theirs. */
 export type TheirChange = Omit<AnyChange, 'kind'>;
+
+type FoundVersions = Versions & Pick<RowWrite, 'hasExpiredWithOthers'>;
 
 /** A merge that is computed, but not written. */
 export interface MergePlan extends FoundConflicts {
@@ -38,16 +41,19 @@ export function planMerge(
   changes: readonly TheirChange[],
   resolve: AnyResolve | undefined,
 ): MergePlan {
-  const merger = new RowMerger(tx, resolve);
-  const writes = new Map<string, RowWrite>();
-  for (const versions of versionsOf(parts, tx, changes)) {
-    const { table, key } = versions;
-    const id = rowId(table.name, key);
-    const earlier = writes.get(id);
-    const row = merger.merge(earlier === undefined ? versions : { ...versions, ours: earlier.row });
-    writes.set(id, { table, key, row, hasExpiredWithOthers: (earlier ?? versions).hasExpiredWithOthers });
+  const found: FoundConflicts = { conflicts: [], resolved: [] };
+  const byRow = new Map<string, FoundVersions[]>();
+  for (const one of versionsOf(parts, tx, changes))
+    getOrInsert(byRow, rowId(one.table.name, one.key), () => []).push(one);
+  const writes: RowWrite[] = [];
+  for (const steps of byRow.values()) {
+    const { table, key, ours, hasExpiredWithOthers } = steps[0]!;
+    const merger = new RowMerger(tx, resolve, found);
+    let row = ours;
+    for (const step of steps) row = merger.merge({ ...step, ours: row });
+    if (!merger.hasOpenConflict) writes.push({ table, key, row, hasExpiredWithOthers });
   }
-  return { ...merger.found, writes: [...writes.values()] };
+  return { ...found, writes };
 }
 
 /** Looks up our version of each row. One that expiry has deleted counts as unchanged. */
@@ -55,7 +61,7 @@ export function versionsOf(
   parts: MergeParts,
   tx: OpenTransaction,
   changes: readonly TheirChange[],
-): readonly (Versions & Pick<RowWrite, 'hasExpiredWithOthers'>)[] {
+): readonly FoundVersions[] {
   const rows = changes.map((change) => {
     const table = tx.engine.tables.get(change.table)!;
     const key = table.toPrimaryKey(change.key);

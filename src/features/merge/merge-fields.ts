@@ -26,13 +26,18 @@ export function withFields(row: Row, fields: readonly string[], from: Row): Row 
   ]);
 }
 
-/** Merges two updates of a row. `fields` are those that both have changed: in `merged`, they have our values. */
+/**
+ * Merges two updates of a row. `fields` are those that both have changed: in `merged`, they have our values.
+ *
+ * @param kept fields that count as changed by us, whatever their values
+ */
 export function mergeFields(
   base: Row,
   ours: Row,
   theirs: Row,
+  kept: readonly string[] = [],
 ): { readonly merged: Row; readonly fields: readonly string[] } {
-  const byUs = new Set(changedFields(base, ours));
+  const byUs = new Set([...changedFields(base, ours), ...kept]);
   const byThem = changedFields(base, theirs);
   const onlyByThem = byThem.filter((field) => !byUs.has(field));
   return { merged: withFields(ours, onlyByThem, theirs), fields: byThem.filter((field) => byUs.has(field)) };

@@ -22,22 +22,27 @@ type Cause = Pick<AnyConflict, 'kind' | 'fields' | 'merged'>;
 /** What each side's name stands for in a conflict. */
 type Sides = Readonly<Record<'ours' | 'theirs', () => Row | undefined>>;
 
-/** Computes merged rows, and collects their conflicts. It writes nothing. */
+/** Merges one or more changes into one row, and collects their conflicts. It writes nothing. */
 export class RowMerger {
-  readonly found: FoundConflicts = { conflicts: [], resolved: [] };
+  hasOpenConflict = false;
   readonly #tx: OpenTransaction;
   readonly #resolve: AnyResolve | undefined;
+  readonly #found: FoundConflicts;
+  /** What conflicts have not given to them. A further change conflicts with it, even if its base has equal values. */
+  #kept: readonly string[] | 'row' | undefined;
 
-  constructor(tx: OpenTransaction, resolve: AnyResolve | undefined) {
+  constructor(tx: OpenTransaction, resolve: AnyResolve | undefined, found: FoundConflicts) {
     this.#tx = tx;
     this.#resolve = resolve;
+    this.#found = found;
   }
 
-  /** Returns the row in normal form; undefined if it is deleted. */
+  /** Returns the row, in normal form unless a conflict is open; undefined if it is deleted. */
   merge(versions: Versions): Row | undefined {
     const { table, base, ours, theirs } = versions;
-    if (equalRows(base, ours)) return theirs && normalForm(this.#tx, table, theirs);
-    if (equalRows(base, theirs) || (ours === undefined && theirs === undefined)) return ours;
+    if (this.#kept === undefined && equalRows(base, ours)) return theirs && normalForm(this.#tx, table, theirs);
+    if (equalRows(base, theirs)) return ours;
+    if (ours === undefined && (base === undefined || theirs === undefined)) return undefined;
     if (ours === undefined || theirs === undefined)
       return this.#decide(versions, { kind: 'delete', fields: changedFields(base!, (ours ?? theirs)!) });
     if (base === undefined) return this.#decide(versions, { kind: 'insert', fields: changedFields(ours, theirs) });
@@ -45,7 +50,8 @@ export class RowMerger {
     if (table === timerTableIn(this.#tx.engine.tables))
       return this.#decide(versions, { kind: 'update', fields: changedFields(ours, theirs), merged: ours });
 
-    const { merged, fields } = mergeFields(base, ours, theirs);
+    const kept = this.#kept === 'row' ? changedFields(base, theirs) : this.#kept;
+    const { merged, fields } = mergeFields(base, ours, theirs, kept);
     if (fields.length === 0) return this.#validated(versions, merged);
     const sides = {
       ours: () => this.#validated(versions, merged),
@@ -74,15 +80,26 @@ export class RowMerger {
     const place = { table: table.name, key: table.definition.bare ? key[0] : key };
     const conflict = cloneData({ ...place, ...cause, base, ours, theirs });
     const decision = this.#resolve?.(conflict);
-    this.found[decision === undefined ? 'conflicts' : 'resolved'].push(conflict);
-    if (decision === undefined) return ours;
+    this.#found[decision === undefined ? 'conflicts' : 'resolved'].push(conflict);
+    const isByField = cause.kind === 'update' && decision !== 'delete';
+    if (decision !== 'theirs') this.#keep(isByField ? cause.fields : 'row');
+    if (decision === undefined) {
+      this.hasOpenConflict = true;
+      return isByField ? cause.merged : ours;
+    }
     if (decision === 'ours' || decision === 'theirs') return sides[decision]();
     if (decision === 'delete') return undefined;
     if (!isPlainObject(decision)) throw decisionError(decision);
     const row = normalForm(this.#tx, table, { ...decision });
     if (compareKeys(table.keyOf(row), key) !== 0) throw keyError(versions);
     keepUnknownFields((cause.merged ?? ours ?? theirs)!, row);
+    if (isByField) this.#keep(changedFields(cause.merged!, row));
     return row;
+  }
+
+  #keep(part: readonly string[] | 'row'): void {
+    const kept = this.#kept ?? [];
+    this.#kept = part === 'row' || kept === 'row' ? 'row' : [...new Set([...kept, ...part])];
   }
 }
 
