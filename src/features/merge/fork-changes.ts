@@ -16,13 +16,9 @@ import type { ForkLink } from './fork-link.js';
 /** What a fork has done since its base. */
 export interface ForkChanges {
   readonly changes: readonly AnyChange[];
-  readonly events: readonly ForkEvent[];
+  /** Without those of timers. */
+  readonly events: readonly AnyEvent[];
   readonly sequences: ReadonlyMap<string, number>;
-}
-
-export interface ForkEvent extends AnyEvent {
-  /** The key of the timer that has emitted it, if any. */
-  readonly timerKey: unknown;
 }
 
 interface Reading {
@@ -51,13 +47,13 @@ export async function readFork(link: ForkLink, { origin, withEvents, signal }: R
   return { changes, events, sequences: new Map(metadata.sequences) };
 }
 
-function* eventsAfterBase({ parts, headAtBase }: ForkLink, head: number, pacer: Pacer): Steps<readonly ForkEvent[]> {
+function* eventsAfterBase({ parts, headAtBase }: ForkLink, head: number, pacer: Pacer): Steps<readonly AnyEvent[]> {
   const reader = parts.retained.reader(pacer);
-  const events: ForkEvent[] = [];
+  const events: AnyEvent[] = [];
   for (let offset = headAtBase + 1; offset <= head; offset++) {
     const batch = yield* reader.at(offset);
-    const timerKey = batch.changes.find((change) => isFiring(batch, change))?.key;
-    for (const event of batch.events) events.push({ ...event, timerKey });
+    if (batch.changes.some((change) => isFiring(batch, change))) continue;
+    for (const event of batch.events) events.push(event);
   }
   return events;
 }

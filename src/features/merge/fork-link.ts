@@ -19,6 +19,8 @@ export interface ForkLink<Parts = EncodingParts> {
   /** The fork's own head when `base` was set. */
   headAtBase: number;
   readonly sequencesAtOrigin: ReadonlyMap<string, number>;
+  /** True once it has tried to fire a timer by its own clock. A replay only repeats the parent's firings. */
+  hasFiredTimers: boolean;
   /** Those of all its replays. */
   readonly warnings: ReplayWarning[];
   /** Call after each wait. @throws `StoreClosed`; `LineageChanged` if the fork was restored */

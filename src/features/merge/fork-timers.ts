@@ -1,6 +1,6 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { TIMER_KEY } from '../../codecs/schema/timers-schema.js';
-import { equalRows } from '../../codecs/values/unknown-fields.js';
+import { MemoirError } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { withNextSerial } from '../timers/timer-writer.js';
 import type { TheirChange } from './merge-changes.js';
@@ -24,17 +24,12 @@ export function renumberTimers(tx: OpenTransaction, changes: readonly TheirChang
   return renumbered;
 }
 
-/** The keys of the timers whose events are the parent's to emit: it keeps them, or has fired or changed them itself. */
-export function timersOfParent(
-  tx: OpenTransaction,
-  changes: readonly TheirChange[],
-  areMerged: boolean,
-): ReadonlySet<unknown> {
-  const isHandedOver = ({ table, key, before }: TheirChange): boolean =>
-    areMerged && equalRows(before, tx.engine.tables.get(table)!.rowByKey([key as string]));
-  return new Set(
-    changes.filter((change) => change.before !== undefined && !isHandedOver(change)).map(({ key }) => key),
-  );
+/** Only the parent's firings count. To merge one of the fork would lose its event, or risk emitting it twice. */
+export function firedTimersError(): MemoirError {
+  const message =
+    'the timers of a fork that has fired one cannot be merged: merge without `timers`, or set them in a new fork, ' +
+    'and call `advanceTo` only in a fork of that';
+  return new MemoirError('OptionInvalid', message, { path: 'timers' });
 }
 
 /** False for a timer that a replay has set again as it was. */

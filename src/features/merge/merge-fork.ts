@@ -14,7 +14,7 @@ import type { AnyResolve } from './conflicts.js';
 import type { MergeParts } from './expired-rows.js';
 import { readFork, type ForkChanges } from './fork-changes.js';
 import { FORK_LINK, type ForkLink } from './fork-link.js';
-import { renumberTimers, timersOfParent } from './fork-timers.js';
+import { firedTimersError, renumberTimers } from './fork-timers.js';
 import { checkTypes, commitMerge, previewMerge, type Merge } from './run-merge.js';
 
 type Parts = MergeParts & EventParts;
@@ -58,6 +58,7 @@ export async function mergeFork(
   const link = linkOf(fork, parts);
   const theirs = ofProgram(link, await readFork(link, { origin: fork.origin.offset, withEvents: events, signal }));
   checkDefinitions(link, theirs);
+  if (timers && link.hasFiredTimers) throw firedTimersError();
   const warnings = warningErrors(link, options);
 
   const attempts = attemptsByFork.get(fork) ?? { ids: [] };
@@ -128,17 +129,12 @@ function ofProgram({ parts: { settings } }: ForkLink<Parts>, theirs: ForkChanges
 function writesOf({ changes, events, sequences }: ForkChanges, withTimers: boolean): Pick<Merge, 'changes' | 'finish'> {
   const rows = changes.filter(({ table }) => table !== TIMERS_TABLE);
   const timers = changes.filter(({ table }) => table === TIMERS_TABLE);
-  let firedByParent: ReadonlySet<unknown>;
   return {
-    changes(tx) {
-      firedByParent = timersOfParent(tx, timers, withTimers);
-      return withTimers ? [...rows, ...renumberTimers(tx, timers)] : rows;
-    },
+    changes: (tx) => (withTimers ? [...rows, ...renumberTimers(tx, timers)] : rows),
     finish(facade) {
       const tx = PublicTransaction.openOf(facade);
       raiseSequences(tx, sequences);
-      for (const { type, data, stream, timerKey } of events)
-        if (!firedByParent.has(timerKey)) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
+      for (const { type, data, stream } of events) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
     },
   };
 }

@@ -69,9 +69,9 @@ export interface MergeOptions<S extends Tables, E extends Events = NoEvents> ext
 > {
   /** Decides conflicts: `ours` is the parent's row, and `theirs` is the fork's. */
   readonly resolve?: ResolveConflict<S, E>;
-  /** Emits the fork's events in the parent, except those up to the end of a replay. Default: false. */
+  /** Emits the fork's events in the parent, except those of timers and up to the end of a replay. Default: false. */
   readonly events?: boolean;
-  /** Merges the timers that the fork has set, cancelled or fired. Default: false. */
+  /** Merges the timers that the fork has set or cancelled. It must not have fired any. Default: false. */
   readonly timers?: boolean;
   /** The kinds of a replay's warnings that you have checked. Any other refuses the merge. */
   readonly ignoreWarnings?: readonly ReplayWarning['kind'][];

@@ -49,6 +49,15 @@ export class ForkStore extends WritableStore<Tables, Events, false> {
     return total;
   }
 
+  override async fireTimers(): Promise<FiredTimers> {
+    const { transactions, timerQueue } = this.#link.parts;
+    // Set first, since a merge can run between two firings.
+    this.#link.hasFiredTimers ||= timerQueue.next() <= transactions.now();
+    const counts = await super.fireTimers();
+    this.#link.hasFiredTimers ||= counts.fired > 0;
+    return counts;
+  }
+
   async save(log: LogPlan): Promise<void> {
     return saveFork(this.#link.parts, log, this.#checkOpen);
   }

@@ -75,6 +75,7 @@ async function createFork(parent: FullParts, options: ForkOptions & GivenOptions
     base: state.head,
     headAtBase: parts.log.head,
     sequencesAtOrigin,
+    hasFiredTimers: false,
     warnings: [],
     check() {
       lifetime.check();

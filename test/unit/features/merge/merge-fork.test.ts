@@ -120,17 +120,17 @@ describe('events and timers of a merge', () => {
     expect(listTimers(store.now())).toHaveLength(isAsked ? 3 : 2);
   });
 
-  it.each([
-    [true, true],
-    [true, false],
-    [false, false],
-  ])('fire a timer once (timers: %s, parent first: %s)', async (timers, isFirst) => {
+  it('leave the firing of timers to the parent, also through a fork of a fork', async () => {
     const { store, fork, time } = await forked();
-    await fork.advanceTo(10);
+    const inner = await fork.fork();
+    inner.transact((tx) => schedule(tx, 'Mailed', { to: 'b' }, { at: 5 }));
+    await inner.advanceTo(10);
+    await expect(fork.merge(inner, { timers: true })).rejects.toMatchObject({ code: 'OptionInvalid', path: 'timers' });
+    await fork.merge(inner, { events: true });
+    await fork.advanceTo(9);
+    expect((await store.merge(fork, { events: true, timers: true })).events).toEqual([]);
     time.now = 10;
-    const before = isFirst ? (await store.fireTimers()).fired : 0;
-    const merged = await store.merge(fork, { events: true, timers });
-    expect(before + merged.events.length + (await store.fireTimers()).fired).toBe(1);
+    expect((await store.fireTimers()).fired).toBe(1);
   });
 });
 
