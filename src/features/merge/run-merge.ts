@@ -41,7 +41,7 @@ export function previewMerge(parts: MergeParts, merge: Merge): unknown {
     try {
       const { writes, conflicts, resolved } = planMerge(parts, tx, changes, merge.resolve);
       found = { conflicts, resolved };
-      writeRows(parts, tx, writes);
+      writeRows(parts, tx, writes, tx.violations);
     } catch (error) {
       // Like a refused statement, which a dry run reports.
       tx.engine.rollback(savepoint);

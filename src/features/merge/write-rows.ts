@@ -4,6 +4,7 @@ import type { Key } from '../../codecs/keys/key.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
+import type { MemoirError } from '../../platform/errors.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { chargeWrite } from '../../txn/writes/write-context.js';
@@ -24,13 +25,20 @@ export interface RowWrite {
  * order of single statements can do. References are checked at the end of the transaction, and a deletion does not
  * cascade: rows that are not in the set are somebody else's.
  *
+ * @param violations in a dry run, collects each `UniqueViolation` instead
  * @throws `UniqueViolation`, `RowTooLarge`, `BatchTooLarge`; the transaction must then be rolled back
  */
-export function writeRows(parts: MergeParts, tx: OpenTransaction, writes: readonly RowWrite[]): void {
+export function writeRows(
+  parts: MergeParts,
+  tx: OpenTransaction,
+  writes: readonly RowWrite[],
+  violations?: MemoirError[],
+): void {
   for (const write of writes) writeUnchecked(tx, write);
   tx.constraintChecks = 'end';
   if (parts.expirer.isActive) deleteExpired(parts, tx, writes);
-  for (const { table, key } of writes) if (table.rowByKey(key) !== undefined) checkUniqueKeys(table, table.slotOf(key));
+  for (const { table, key } of writes)
+    if (table.rowByKey(key) !== undefined) checkUniqueKeys(table, table.slotOf(key), violations);
 }
 
 /** Validates and copies a row, also a stored one: its definition may have become stricter. @throws `RowInvalid` */
@@ -77,11 +85,13 @@ function deleteExpired(parts: MergeParts, tx: OpenTransaction, writes: readonly 
   }
 }
 
-function checkUniqueKeys(table: TableState, slot: number): void {
+function checkUniqueKeys(table: TableState, slot: number, violations: MemoirError[] | undefined): void {
   const row = table.rows.at(slot)!;
   for (const index of table.registry.unique) {
     const conflict = index.findConflict(slot, row);
-    if (conflict !== undefined)
-      throw uniqueViolation(table, index.plan.name, conflict.key, table.rows.at(conflict.slot)!);
+    if (conflict === undefined) continue;
+    const error = uniqueViolation(table, index.plan.name, conflict.key, table.rows.at(conflict.slot)!);
+    if (violations === undefined) throw error;
+    violations.push(error);
   }
 }

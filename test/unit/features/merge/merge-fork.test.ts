@@ -79,7 +79,12 @@ describe('the rows of a merge', () => {
     store.transact((tx) => tx.posts.insert({ user: 'a', at: new Date(1) }));
     await expect(store.merge(fork)).rejects.toMatchObject({ reason: 'ReferenceViolation' });
     store.transact((tx) => tx.users.insert({ id: 'c', seat: 7, cents: 0 }));
-    expect((await store.merge(fork, { dryRun: true })).violations).toMatchObject([{ code: 'UniqueViolation' }]);
+    store.transact((tx) => tx.users.insert({ id: 'd', seat: 8, cents: 0 }));
+    fork.transact((tx) => tx.users.insert({ id: 'e', seat: 8, cents: 0 }));
+    const { violations, changes } = await store.merge(fork, { dryRun: true });
+    expect(violations).toMatchObject([{ key: [7] }, { key: [8] }, { reason: 'ReferenceViolation' }]);
+    expect(changes).toHaveLength(3);
+    await expect(store.merge(fork)).rejects.toMatchObject({ code: 'UniqueViolation' });
     store.check();
   });
 
