@@ -1,6 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalRows } from '../../codecs/values/unknown-fields.js';
 import type { AnyChange, AnyEvent } from '../../log/batch.js';
+import { isCompacted } from '../../log/position.js';
 import type { Abort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/pacer.js';
@@ -28,23 +29,42 @@ interface Reading {
   readonly signal: Abort | undefined;
 }
 
+const EVENTS_GONE =
+  'the events of the fork cannot be merged, because it has dropped some of its batches: merge without `events`, or ' +
+  'repeat the work in a new fork with a higher `keep`';
+
+const baseGone = (base: number): string =>
+  `the fork cannot be merged, because its base, the state at offset ${base}, is no longer retained: repeat the work ` +
+  "in a new fork. To prevent this, raise the parent's `keep` or `retain`";
+
 /** Reads a fork in time slices. @throws (rejects) `Conflict` if it is written to meanwhile */
 export async function readFork(link: ForkLink, { origin, withEvents, signal }: Reading): Promise<ForkChanges> {
   const { retained, engine, metadata } = link.parts;
   const { head } = retained;
   const read = new SlicedRead(link.parts, signal);
-  const events = withEvents ? await read.run((pacer) => eventsAfterBase(link, head, pacer)) : [];
+  const events = withEvents
+    ? await read.run((pacer) => eventsAfterBase(link, head, pacer)).catch(explainCompacted(EVENTS_GONE))
+    : [];
   let changes: readonly AnyChange[];
   if (link.base === origin && retained.memory.floor <= origin + 1) {
     changes = await read.run((pacer) => diff(retained.reader(pacer), origin, head));
   } else {
-    const base = await link.parentAt(link.base, signal);
+    const base = await link.parentAt(link.base, signal).catch(explainCompacted(baseGone(link.base)));
     changes = await read.run((pacer) => compareStates(base.parts.engine, engine, pacer)).finally(() => base.close());
   }
   link.check();
   if (retained.head !== head)
     throw new MemoirError('Conflict', 'the fork was written to while the merge read it: merge it again');
   return { changes, events, sequences: new Map(metadata.sequences) };
+}
+
+/** The usual advice, to start at a later batch, is of no use to a merge. */
+function explainCompacted(message: string): (cause: unknown) => never {
+  return (cause) => {
+    if (!isCompacted(cause)) throw cause;
+    const { requested, floor, head } = cause as Required<MemoirError>;
+    throw new MemoirError('OffsetCompacted', message, { requested, floor, head, cause });
+  };
 }
 
 function* eventsAfterBase({ parts, headAtBase }: ForkLink, head: number, pacer: Pacer): Steps<readonly AnyEvent[]> {

@@ -15,6 +15,7 @@ import type { MergeParts } from './expired-rows.js';
 import { readFork, type ForkChanges } from './fork-changes.js';
 import { FORK_LINK, type ForkLink } from './fork-link.js';
 import { firedTimersError, renumberTimers } from './fork-timers.js';
+import { MergeAttempts } from './merge-attempts.js';
 import { checkTypes, commitMerge, previewMerge, type Merge } from './run-merge.js';
 
 type Parts = MergeParts & EventParts;
@@ -35,14 +36,7 @@ interface AnyMergeOptions {
   readonly signal?: Abort;
 }
 
-/** The merges of one fork. Their transaction ids reveal one that is still pending, or whose outcome was unknown. */
-interface Attempts {
-  readonly ids: string[];
-  /** The batch that has merged the fork. Ids alone would not do: a store forgets them after a while. */
-  offset?: number;
-}
-
-const attemptsByFork = new WeakMap<AnyFork, Attempts>();
+const attemptsByFork = new WeakMap<AnyFork, MergeAttempts>();
 
 /** Implements `merge`. */
 export async function mergeFork(
@@ -61,10 +55,10 @@ export async function mergeFork(
   if (timers && link.hasFiredTimers) throw firedTimersError();
   const warnings = warningErrors(link, options);
 
-  const attempts = attemptsByFork.get(fork) ?? { ids: [] };
-  attemptsByFork.set(fork, attempts);
   const { lineage } = link.parts.log;
-  const { id = `merge ${lineage} ${attempts.ids.length}` } = options;
+  const attempts = attemptsByFork.get(fork) ?? new MergeAttempts(parts, lineage);
+  attemptsByFork.set(fork, attempts);
+  const { id = attempts.newId() } = options;
   const { changes, finish } = writesOf(theirs, timers);
   const about = { merges: lineage, ...(link.base > fork.origin.offset && { replayedTo: link.base }) };
   const merge: Merge = {
@@ -72,18 +66,21 @@ export async function mergeFork(
     resolve,
     changes(tx) {
       checkMergeable(link, attempts);
+      if (dryRun) attempts.checkId(id);
       if (dryRun) tx.violations.push(...warnings);
       else if (warnings[0] !== undefined) throw warnings[0];
       return changes(tx);
     },
-    finish,
+    finish(tx) {
+      finish(tx);
+      if (!dryRun) attempts.ids.add(id);
+    },
     options: { id, evenEmpty: true, meta: isPlainObject(meta) ? { ...meta, ...about } : meta },
   };
   if (dryRun) return previewMerge(parts, merge);
-  // An id that is in use returns its batch, and merges nothing.
-  if (parts.pending.find(id) === undefined) attempts.ids.push(id);
   const merged = (await commitMerge(parts, writer, merge)) as { readonly offset: number; readonly repeated?: true };
-  if (merged.repeated !== true) attempts.offset = merged.offset;
+  if (merged.repeated === true) attempts.checkId(id, merged.offset);
+  attempts.offset = merged.offset;
   return merged;
 }
 
@@ -107,15 +104,11 @@ function warningErrors({ warnings }: ForkLink<Parts>, { timers, ignoreWarnings =
 }
 
 /** Runs in the transaction, since an erasure, a restore or another merge may have come first. */
-function checkMergeable(link: ForkLink<Parts>, attempts: Attempts): void {
+function checkMergeable(link: ForkLink<Parts>, attempts: MergeAttempts): void {
   link.check();
-  const { pending, erasures } = link.parent;
-  if (erasures.isRunning)
+  if (link.parent.erasures.isRunning)
     throw new MemoirError('Conflict', 'the fork cannot be merged while its parent erases values that it may have');
-  const offset = attempts.offset ?? attempts.ids.map((id) => pending.find(id)).find(Boolean)?.offset;
-  if (offset === undefined) return;
-  const message = `batch ${offset} has already merged this fork: make a new one for further changes`;
-  throw new MemoirError('Conflict', message, { reason: 'AlreadyMerged', offset });
+  attempts.checkUnmerged();
 }
 
 /** Leaves out the tables that the parent maintains by itself. */

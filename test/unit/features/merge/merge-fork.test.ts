@@ -159,6 +159,26 @@ describe('merge refuses', () => {
     expect(store.head).toBe(2);
   });
 
+  it('the id of another batch, also after a refused attempt with it', async () => {
+    const { store, fork } = await forked();
+    fork.transact((tx) => tx.users.delete('a'));
+    const post = store.transact((tx) => tx.posts.insert({ user: 'a', at: new Date(1) }));
+    await expect(store.merge(fork, { id: 'fix' })).rejects.toMatchObject({ reason: 'ReferenceViolation' });
+    store.undo(post.offset);
+    const { offset } = await store.merge(await store.fork(), { id: 'fix' });
+    await expect(store.merge(fork, { id: 'fix' })).rejects.toMatchObject({ reason: 'IdReused', offset });
+    await expect(store.merge(fork, { id: 'fix', dryRun: true })).rejects.toMatchObject({ reason: 'IdReused' });
+    expect((await store.merge(fork)).changes).toHaveLength(1);
+  });
+
+  it('a fork whose base or events are gone', async () => {
+    const store = createStore({ tables, keep: { batches: 1 } });
+    const fork = await store.fork({ keep: { batches: 1 } });
+    for (const side of [store, fork]) for (let i = 0; i < 30; i++) side.transact((tx) => tx.nextId('x'));
+    await expect(store.merge(fork)).rejects.toThrow('its base, the state at offset 0, is no longer retained');
+    await expect(store.merge(fork, { events: true })).rejects.toThrow('merge without `events`');
+  });
+
   it('what is not its own open fork', async () => {
     const { store, fork } = await forked();
     for (const other of [undefined, store, (await forked()).fork, await fork.fork()])
