@@ -27,7 +27,7 @@ interface MissingRow {
 /** From this number of rows on, their deletions are searched for in one pass over the batches, not row by row. */
 const ONE_PASS_MIN = 16;
 
-/** The missing rows that were deleted because a row had expired to which they referred, directly or through others. */
+/** The missing rows that retained batches show to have expired, alone or with a row to which they referred. */
 export function deletedByExpiry<A extends MissingRow>(parts: MergeParts, missing: readonly A[]): ReadonlySet<A> {
   const related = relatedTables(parts);
   const rows = missing.filter(({ table }) => canExpireWithOthers(related, table.name));

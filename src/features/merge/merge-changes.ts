@@ -13,6 +13,12 @@ export type TheirChange = Omit<AnyChange, 'kind'>;
 
 type FoundVersions = Versions & Pick<RowWrite, 'hasExpiredWithOthers'>;
 
+export interface MergeRules {
+  readonly resolve: AnyResolve | undefined;
+  /** Whether a missing row that would have expired by now can come back, whatever has deleted it. */
+  readonly presumesExpiry: boolean;
+}
+
 /** A merge that is computed, but not written. */
 export interface MergePlan extends FoundConflicts {
   readonly writes: readonly RowWrite[];
@@ -29,7 +35,7 @@ export function mergeChanges(
   changes: readonly TheirChange[],
   resolve?: AnyResolve,
 ): FoundConflicts {
-  const { writes, ...found } = planMerge(parts, tx, changes, resolve);
+  const { writes, ...found } = planMerge(parts, tx, changes, { resolve, presumesExpiry: true });
   writeRows(parts, tx, writes);
   return found;
 }
@@ -39,21 +45,36 @@ export function planMerge(
   parts: MergeParts,
   tx: OpenTransaction,
   changes: readonly TheirChange[],
-  resolve: AnyResolve | undefined,
+  { resolve, presumesExpiry }: MergeRules,
 ): MergePlan {
   const found: FoundConflicts = { conflicts: [], resolved: [] };
   const byRow = new Map<string, FoundVersions[]>();
   for (const one of versionsOf(parts, tx, changes))
     getOrInsert(byRow, rowId(one.table.name, one.key), () => []).push(one);
+  const deleted = presumesExpiry ? undefined : revivedAfterDeletion(parts, tx, [...byRow.values()]);
   const writes: RowWrite[] = [];
   for (const steps of byRow.values()) {
     const { table, key, ours, hasExpiredWithOthers } = steps[0]!;
     const merger = new RowMerger(tx, resolve, found);
-    let row = ours;
+    let row = deleted?.has(steps[0]!) === true ? undefined : ours;
     for (const step of steps) row = merger.merge({ ...step, ours: row });
     if (!merger.hasOpenConflict) writes.push({ table, key, row, hasExpiredWithOthers });
   }
   return { ...found, writes };
+}
+
+/** The first step of each missing row that would get a new life, although it is not known to have expired. */
+function revivedAfterDeletion(
+  parts: MergeParts,
+  tx: OpenTransaction,
+  rows: readonly (readonly Versions[])[],
+): ReadonlySet<Versions> {
+  const revived = rows
+    .filter((steps) => steps.some(({ table, theirs }) => theirs !== undefined && !isExpired(table, theirs, tx.at)))
+    .map((steps) => steps[0]!)
+    .filter(({ table, key, base }) => isExpired(table, base, tx.at) && table.rowByKey(key) === undefined);
+  const expired = deletedByExpiry(parts, revived);
+  return new Set(revived.filter((row) => !expired.has(row)));
 }
 
 /** Looks up our version of each row. One that expiry has deleted counts as unchanged. */

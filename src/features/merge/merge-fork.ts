@@ -64,6 +64,7 @@ export async function mergeFork(
   const merge: Merge = {
     refusal: 'the fork cannot be merged',
     resolve,
+    presumesExpiry: false,
     changes(tx) {
       checkMergeable(link, attempts);
       if (dryRun) attempts.checkId(id);

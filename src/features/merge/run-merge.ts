@@ -5,17 +5,16 @@ import { dryRun } from '../../store/writes.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { DryRun } from '../../txn/transaction-types.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
-import { conflictError, type AnyResolve, type FoundConflicts } from './conflicts.js';
+import { conflictError, type FoundConflicts } from './conflicts.js';
 import type { MergeParts } from './expired-rows.js';
-import { planMerge, type TheirChange } from './merge-changes.js';
+import { planMerge, type MergeRules, type TheirChange } from './merge-changes.js';
 import { writeRows } from './write-rows.js';
 
 /** A merge as a transaction. On a log that processes share, its functions may run again after other batches. */
-export interface Merge {
+export interface Merge extends MergeRules {
   /** How the message about open conflicts begins. */
   readonly refusal: string;
   readonly changes: (tx: OpenTransaction) => readonly TheirChange[];
-  readonly resolve: AnyResolve | undefined;
   /** Runs when the rows are written. Returns the result of the transaction. */
   readonly finish: AnyBody;
   readonly options: AnyTransactOptions;
@@ -24,7 +23,7 @@ export interface Merge {
 export function commitMerge(parts: MergeParts, writer: StoreWriter, merge: Merge): unknown {
   return writer.transact((facade) => {
     const tx = PublicTransaction.openOf(facade);
-    const { writes, conflicts } = planMerge(parts, tx, merge.changes(tx), merge.resolve);
+    const { writes, conflicts } = planMerge(parts, tx, merge.changes(tx), merge);
     if (conflicts.length > 0) throw conflictError(merge.refusal, conflicts);
     writeRows(parts, tx, writes);
     return merge.finish(facade);
@@ -39,7 +38,7 @@ export function previewMerge(parts: MergeParts, merge: Merge): unknown {
     const changes = merge.changes(tx);
     const { savepoint } = tx.engine;
     try {
-      const { writes, conflicts, resolved } = planMerge(parts, tx, changes, merge.resolve);
+      const { writes, conflicts, resolved } = planMerge(parts, tx, changes, merge);
       found = { conflicts, resolved };
       writeRows(parts, tx, writes, tx.violations);
     } catch (error) {

@@ -106,6 +106,7 @@ function undoAsMerge(parts: UndoParts, target: Target, options: AnyUndoOptions):
   return {
     refusal: 'the undo is refused',
     resolve,
+    presumesExpiry: merge !== true,
     changes(tx) {
       const undone = target.batches().map((stored) => undoableBatch(parts, tx, stored, compensate));
       batches = undone.map(({ batch }) => batch);

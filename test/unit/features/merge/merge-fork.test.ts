@@ -99,6 +99,15 @@ describe('the rows of a merge', () => {
     expect(store.now().locks.size).toBe(size);
   });
 
+  it.each([true, false])('that live longer conflict only with a deletion (deleted: %s)', async (isDeleted) => {
+    const { store, fork, time } = await forked();
+    fork.transact((tx) => tx.locks.update('l', { until: 200 }));
+    if (isDeleted) store.transact((tx) => tx.locks.delete('l'));
+    time.now = 100;
+    store.transact((tx) => tx.nextId('x'));
+    expect((await store.merge(fork, { dryRun: true })).conflicts).toMatchObject(isDeleted ? [{ kind: 'delete' }] : []);
+  });
+
   it('are folded by projections, and sequences take the maximum', async () => {
     const { store, fork } = await forked();
     fork.transact((tx) => [

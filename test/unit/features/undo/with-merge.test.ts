@@ -56,6 +56,17 @@ describe('undo with merge', () => {
     expect(errorOf(() => store.undo(2, { merge, resolve: () => decision as never })).code).toBe(code);
   });
 
+  it('does not bring back a deleted row that would have expired, as a plain undo does', () => {
+    let now = 0;
+    const locks = table(Span, { primaryKey: 'id', expires: 'high' });
+    const store = createStore({ tables: { locks }, clock: () => now, expiry: 'transactions' });
+    for (const high of [200, 50]) store.transact((tx) => tx.locks.put({ id: 'a', low: 0, high }));
+    store.transact((tx) => tx.locks.delete('a'));
+    now = 100;
+    expect(errorOf(() => store.undo(2, { merge })).conflicts).toMatchObject([{ kind: 'delete' }]);
+    expect(store.undo(2).changes).toHaveLength(1);
+  });
+
   it('has a conflict if the merged row breaks a refinement', () => {
     const { store, row } = edited(['ada', { high: 20 }], ['bob', { low: 15 }]);
     expect(store.undo(2, { merge, dryRun: true }).conflicts).toMatchObject([{ kind: 'invalid' }]);
