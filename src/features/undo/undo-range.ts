@@ -22,9 +22,13 @@ export function isRange(target: unknown): target is UndoRange {
 /** @throws `OptionInvalid`, `OffsetInvalid`, `LineageChanged` */
 export function checkRange({ retained }: UndoParts, range: UndoRange): CheckedRange {
   checkOptions('the range of undo', range, ['from', 'to', 'actor']);
-  const { from, to = retained.head, actor } = range;
-  if (typeof actor !== 'string')
-    throw new MemoirError('OptionInvalid', `the range of undo needs an actor, as in \`meta\`, got ${show(actor)}`);
+  const { from, to = retained.head } = range;
+  const actor = actorName(range.actor);
+  if (actor === undefined)
+    throw new MemoirError(
+      'OptionInvalid',
+      `the range of undo needs an actor, as in \`meta\`, got ${show(range.actor)}`,
+    );
   return { from: Math.max(1, offsetOf(retained, from)), to: offsetOf(retained, to), actor };
 }
 
@@ -49,8 +53,13 @@ export function* readRange(
   throw new MemoirError('OptionInvalid', `no batch from ${from} to ${to} has the actor ${show(actor)}`);
 }
 
+/** Numbers are compared as text, which is all that the command line can pass. */
+function actorName(actor: unknown): string | undefined {
+  return typeof actor === 'string' || typeof actor === 'number' ? String(actor) : undefined;
+}
+
 /** No user has fired a timer, whatever its `meta` says, and an erasure is final. */
 function isDoneBy(batch: AnyBatch, actor: string): boolean {
-  if (batch.meta.actor !== actor || erasesOf(batch) !== undefined) return false;
+  if (actorName(batch.meta.actor) !== actor || erasesOf(batch) !== undefined) return false;
   return !batch.changes.some((change) => isFiring(batch, change));
 }

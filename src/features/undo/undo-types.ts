@@ -11,8 +11,8 @@ export interface UndoRange {
   readonly from: number | Position;
   /** Default: the newest batch. */
   readonly to?: number | Position | undefined;
-  /** The `meta.actor` of the batches. */
-  readonly actor: string;
+  /** The `meta.actor` of the batches. A number and its text are the same actor. */
+  readonly actor: string | number;
 }
 
 /** Options of `undo`. */

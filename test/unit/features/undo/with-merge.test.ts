@@ -109,6 +109,12 @@ describe('undo of a range', () => {
     expect(row()?.low).toBe(5);
   });
 
+  it.each([7, '7'])('finds a numeric actor by %o', (actor) => {
+    const { store, row } = edited([7 as never, { low: 2 }]);
+    store.undo({ from: 1, actor }, { merge });
+    expect(row()?.low).toBe(1);
+  });
+
   it('keeps a later value that the actor had also written once', () => {
     const { store, row } = edited(['ada', { low: 2 }], ['bob', { high: 20 }], ['ada', { low: 3 }], ['bob', { low: 2 }]);
     store.undo(ofAda, { merge, resolve: () => 'ours' });
