@@ -53,9 +53,7 @@ export class ForkStore extends WritableStore<Tables, Events, false> {
     const { transactions, timerQueue } = this.#link.parts;
     // Set first, since a merge can run between two firings.
     this.#link.hasFiredTimers ||= timerQueue.next() <= transactions.now();
-    const counts = await super.fireTimers();
-    this.#link.hasFiredTimers ||= counts.fired > 0;
-    return counts;
+    return super.fireTimers();
   }
 
   async save(log: LogPlan): Promise<void> {
