@@ -46,7 +46,7 @@ export const backups = feature({
       expectMatch('whether a backup is replaced', isReplaced, backup?.source === 'erased');
       // The store may have deleted expired rows meanwhile.
       await world.settle();
-      expectNotInFiles(model, dir, [...world.erasedTexts]);
+      expectNotInFiles(world, dir);
       const oldest = backup === undefined || isReplaced ? world.oldestCertain() - 1 : backup.oldest;
       if (head > 0) tookEffect();
       return (backup = { dir, head, oldest });
@@ -57,7 +57,7 @@ export const backups = feature({
       const dir = world.newDir();
       const restored = await logIn(dir).restore(from, { at });
       expectMatch('the head of a restored backup', restored.head, at);
-      expectNotInFiles(model, dir, [...world.erasedTexts]);
+      expectNotInFiles(world, dir);
       await checkRestored(restored);
     }
 

@@ -7,6 +7,7 @@ import { expectTrue, Pattern } from '../harness/match.js';
 import { rowsOf, type Model } from '../harness/model.js';
 import type { Erasure } from '../harness/part.js';
 import type { Row } from '../harness/store-types.js';
+import type { World } from '../harness/world.js';
 
 interface OldTexts {
   /** All that the erased fields have had. */
@@ -76,12 +77,13 @@ export function scrubTexts(model: Model, { all, certain, ofOthers, spared }: Old
   );
 }
 
-/** No file has one of the texts, unless the model still has it somewhere. */
-export function expectNotInFiles({ entries }: Model, dir: string, texts: readonly string[]): void {
-  const known = JSON.stringify(
-    entries.map(({ state, events, meta, outcome, timers }) => [state, events, meta, outcome, timers]),
-  ).toLowerCase();
-  const gone = texts.filter((text) => !known.includes(text.toLowerCase()));
+/** No file has an erased text, unless the model still has it somewhere. */
+export function expectNotInFiles({ model, parts, erasedTexts }: World, dir: string): void {
+  const known = JSON.stringify([
+    model.entries.map(({ state, events, meta, outcome, timers }) => [state, events, meta, outcome, timers]),
+    parts.map((part) => part.stored?.()),
+  ]).toLowerCase();
+  const gone = [...erasedTexts].filter((text) => !known.includes(text.toLowerCase()));
   for (const name of readdirSync(dir)) {
     const content = readIfThere(join(dir, name));
     const left = gone.filter((text) => content.includes(text));

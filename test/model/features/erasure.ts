@@ -93,7 +93,7 @@ export const erasure = feature({
       verifyLater?.();
       if (outcome.value === undefined) return outcome;
       tookEffect();
-      if (world.is(IN_FILES)) expectNotInFiles(model, world.dir(), [...erasedTexts]);
+      if (world.is(IN_FILES)) expectNotInFiles(world, world.dir());
       return outcome;
     }
 

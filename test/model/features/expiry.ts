@@ -1,6 +1,6 @@
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
-import { rowsOf, type State } from '../harness/model.js';
+import { difference, rowsOf, type State } from '../harness/model.js';
 import { nextTurn, until } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import { MINUTE } from '../harness/world.js';
@@ -16,8 +16,10 @@ export const expiry = feature({
   start(world, tookEffect, settings) {
     world.model.expiring.add('sessions');
     const pass = (minutes: number): void => void (world.time += minutes * MINUTE);
-    const dueInStore = (): string[] =>
-      world.writer.read((db) => dueSessions({ sessions: { ...[...db['sessions']!.scan()] } as never }, world.time));
+    const hasDueRows = (): boolean =>
+      difference(world.model.last.state, world.model.begin(world.time).state).some(
+        ({ table, key, after }) => after === undefined && world.writer.now()[table]!.has(key),
+      );
     return {
       tables: (plans) => void (plans['sessions']!.options['expires'] = 'until'),
       options: () => ({ ...settings, clockJumpMax: Infinity }),
@@ -36,7 +38,7 @@ export const expiry = feature({
             world.timers.fire();
             await nextTurn();
             if (settings.expiry !== 'timer' || world.kind === 'state machine') return;
-            await until('the timer deletes expired rows', () => dueInStore().length === 0);
+            await until('the timer deletes expired rows', () => !hasDueRows());
             await world.settle();
             expectMatch('expired rows', dueSessions(world.model.last.state, world.time), []);
           },

@@ -70,6 +70,7 @@ export const recordedCommands = feature({
           run: ({ note, ...input }) => send({ ...input, miles: 5, age: 36 }, note),
         }),
       },
+      stored: () => Array.from(sent.values(), ({ input }) => input['person']),
       eraseDeclared({ table, key, fields }) {
         if (table !== 'people' || (fields !== undefined && !('city' in fields))) return;
         for (const one of sent.values()) {

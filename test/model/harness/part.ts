@@ -46,6 +46,8 @@ export interface Part extends Rules {
   onRestored?(): Promise<void> | void;
   /** Replaces in the model what the feature declares as personal. */
   eraseDeclared?(erasure: Erasure): void;
+  /** Data that the feature has put into the log, and that the entries of the model lack. */
+  stored?(): unknown;
   onErased?(receipt: ErasureReceipt): void;
   /** Returns true for an error that `onError` is expected to get. */
   expectsError?(error: unknown): boolean;
