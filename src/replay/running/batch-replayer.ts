@@ -18,7 +18,7 @@ import { PublicTransaction } from '../../txn/transaction.js';
 import { CannotRerun, type Obstacle, type Rerun } from '../sources/command-source.js';
 import { mergeBatch } from './merge-batch.js';
 import { MissingStreams, type OldStreams } from './old-streams.js';
-import { isBookkeeping } from './program-changes.js';
+import { isBookkeeping, renewsReferencedRow } from './program-changes.js';
 import type { ReplayTarget } from './replay-target.js';
 import { runHandler } from './run-handler.js';
 
@@ -94,9 +94,10 @@ export class BatchReplayer {
     };
     const body: AnyBody = (tx) =>
       mergeBatch(target.parts, PublicTransaction.openOf(tx), original, target.numbers, resolve);
+    const skipsExpiry = isBookkeeping(target.parts, original) || renewsReferencedRow(target.parts, original);
     const commit = () => target.commit(original, meta, body);
     try {
-      const batch = isBookkeeping(target.parts, original) ? target.parts.expirer.pauseDuring(commit) : commit();
+      const batch = skipsExpiry ? target.parts.expirer.pauseDuring(commit) : commit();
       return { batch, outcome: COMMITTED, conflicts };
     } catch (error) {
       if (progress.isResolving || isBadDecision(error)) throw error;

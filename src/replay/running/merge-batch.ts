@@ -11,7 +11,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { copyRow } from './bookkeeping.js';
 import type { OriginalNumbers } from './original-numbers.js';
-import { programChanges } from './program-changes.js';
+import { isProgramTable, programChanges, renewsReferencedRow } from './program-changes.js';
 import { renumberTimers, repeatFiring, repeatTimerChange } from './timers.js';
 
 /** Does in a transaction of the fork what a batch did in the store, without the code that has made the batch. */
@@ -22,7 +22,9 @@ export function mergeBatch(
   numbers: OriginalNumbers,
   resolve: AnyResolve,
 ): void {
-  const changes = programChanges(parts, batch);
+  const changes = renewsReferencedRow(parts, batch)
+    ? batch.changes.filter(({ table }) => isProgramTable(parts, table))
+    : programChanges(parts, batch);
   const firing = changes.find((change) => isFiring(batch, change));
   if (firing !== undefined) {
     repeatFiring(tx, firing, parts.settings.events);

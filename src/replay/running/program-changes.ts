@@ -6,7 +6,7 @@ import { kindOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { SESSION_TABLES } from '../../protocol/session-table-names.js';
 
 /** True for the tables of the fork that the program writes, and for its timers. */
-function isProgramTable({ engine, settings }: FullParts, table: string): boolean {
+export function isProgramTable({ engine, settings }: FullParts, table: string): boolean {
   if (SESSION_TABLES.has(table) || !engine.tables.has(table)) return false;
   return table === TIMERS_TABLE || !settings.derivedTables.has(table);
 }
@@ -20,6 +20,19 @@ export function isProjectionTable({ settings }: FullParts, table: string): boole
 /** True if a batch has only changed timers and memoir's own tables. No rows have expired in it, even if due. */
 export function isBookkeeping(parts: FullParts, { changes, events }: AnyBatch): boolean {
   return events.length === 0 && changes.every(({ table }) => table === TIMERS_TABLE || !isProgramTable(parts, table));
+}
+
+/**
+ * True if a batch has written an expired row again, to which others can refer. It may have put those back, too, which
+ * leaves no change of them. So the fork must take over what has expired in it, and expire nothing by itself.
+ */
+export function renewsReferencedRow({ engine, settings }: FullParts, { changes, at }: AnyBatch): boolean {
+  return changes.some(
+    ({ table, before, after }) =>
+      after !== undefined &&
+      settings.references.to(table).length > 0 &&
+      isExpired(engine.tables.get(table)!, before, at),
+  );
 }
 
 /** The changes that the program has made in a batch. The fork folds its own projections and expires its own rows. */

@@ -4,8 +4,7 @@ import * as t from 'io-ts';
 import { commandOn } from '../../../src/entries/commands.js';
 import { replay } from '../../../src/entries/replay.js';
 import { feature } from '../harness/feature.js';
-import { expectMatch, matches } from '../harness/match.js';
-import { difference, type Model } from '../harness/model.js';
+import { expectMatch } from '../harness/match.js';
 import { step } from '../harness/part.js';
 import type { Store } from '../harness/store-types.js';
 import { STREAMS } from './events.js';
@@ -13,15 +12,6 @@ import { forkAt } from './forks.js';
 
 /** A replay needs at least one command. */
 const unused = commandOn({})(t.null, () => undefined);
-
-/** The last batch that has put a row back as it was before expiry. It has no change of that row: see docs/replay.md. */
-function lastPutBack({ entries }: Model): number {
-  return entries.findLastIndex(({ found, state }, offset) =>
-    difference(entries[offset - 1]?.state ?? {}, found).some(({ table, key, before }) =>
-      matches(state[table]?.[key], before),
-    ),
-  );
-}
 
 export const replays = feature({
   name: 'replays',
@@ -50,12 +40,7 @@ export const replays = feature({
           draw: (random) => ({ back: random.between(1, 16), ofReader: random.bool(0.7) }),
           async run({ back, ofReader }) {
             const parent = ofReader ? world.reader : world.writer;
-            const at = Math.max(
-              model.head - back,
-              world.oldestCertain(parent) - 1,
-              world.constrainedAt,
-              lastPutBack(model),
-            );
+            const at = Math.max(model.head - back, world.oldestCertain(parent) - 1, world.constrainedAt);
             const fork = await forkAt(world, parent, at);
             if (fork === undefined) return;
             // Up to there, the same handlers found other rows or definitions.

@@ -64,6 +64,16 @@ describe('other batches', () => {
     expect(onto.now().holds.size).toBe(1);
   });
 
+  it('keep a row that they put back after it has expired with another', async () => {
+    const references = { hold: { fields: ['id'], to: () => tables.holds, onDelete: 'cascade' } } as const;
+    const seats = table(t.strict({ id: t.string }), { primaryKey: 'id', references });
+    let now = 0;
+    using store = createStore({ tables: { ...tables, seats }, events, expiry: 'transactions', clock: () => now });
+    for (now of [1000, 2000])
+      store.transact((tx) => [tx.holds.insert({ id: 'a', until: now + 10 }), tx.seats.insert({ id: 'a' })]);
+    expect((await replayed(store)).report).toMatchObject({ differences: [], rows: [] });
+  });
+
   it('let no rows expire where the store has only parked a timer', async () => {
     const options = { tables, events, timers: 'manual', expiry: 'transactions', onError: () => undefined } as const;
     using store = createStore(options);
