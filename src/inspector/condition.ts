@@ -42,6 +42,8 @@ function contains(value: Stored, search: Search, depth: number): boolean {
 /** The milliseconds since 1970 of a time as clocks in a time zone show it; NaN for other text. */
 function timeIn(zone: string, text: string): number {
   if (!/^\d{4}-\d\d-\d\d/.test(text)) return NaN;
+  // `Date.parse` takes 31 April for 1 May.
+  if (new Date(text.slice(0, 10)).getUTCDate() !== Number(text.slice(8, 10))) return NaN;
   const iso = text.replace(' ', 'T');
   if (/(Z|[+-]\d\d:?\d\d)$/i.test(iso.slice(10))) return Date.parse(iso);
   const asUtc = Date.parse(`${iso.length === 10 ? `${iso}T00:00` : iso}Z`);

@@ -31,6 +31,7 @@ describe('a filter', () => {
     expect(holds('due = 2026-03-01T10:00Z', 'Europe/Paris')).toBe(true);
     expect(holds('due > 2026-03-01', 'America/New_York')).toBe(true);
     expect(holds('winter = 2026-01-01T05:00', 'America/New_York')).toBe(true);
+    expect(() => holds('due > 2026-02-30')).toThrow('cannot be compared');
     expect(() => holds('due = soon')).toThrow('cannot be compared');
   });
 });
