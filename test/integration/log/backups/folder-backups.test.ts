@@ -143,6 +143,14 @@ describe('an update', () => {
     expect(done).toMatchObject({ head: 3, copied: 1 });
   });
 
+  it('checks a stored backup against its manifest', async () => {
+    const dir = join(golden('backup-of'), 'with-manifest');
+    expect(await logIn(dir).verify()).toMatchObject({ isWhole: true });
+    const last = readdirSync(dir).findLast((name) => name.startsWith('log-'))!;
+    rmSync(join(dir, last));
+    expect((await logIn(dir).verify()).missing).toContain(last);
+  });
+
   it('goes on through restarts of the program, and ends with a signal', async () => {
     await grow();
     const stop = new AbortController();
