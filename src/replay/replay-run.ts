@@ -1,6 +1,7 @@
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { cloneData } from '../codecs/values/plain-data.js';
 import { readFork } from '../features/merge/fork-changes.js';
+import { warningsOf } from '../features/merge/replay-warnings.js';
 import type { AnyBatch, AnyChange } from '../log/batch.js';
 import { handOutBatch } from '../log/hand-out.js';
 import { MemoirError } from '../platform/errors.js';
@@ -17,11 +18,13 @@ import { BatchReplayer, COMMITTED, copiedMeta, type Replayed } from './running/b
 import { MissingStreams, OldStreams } from './running/old-streams.js';
 import { isProjectionTable, programChanges } from './running/program-changes.js';
 import type { ReplayTarget } from './running/replay-target.js';
+import { batchToMerge } from './running/undos.js';
 import type { Obstacle, Rerun } from './sources/command-source.js';
 
 /** One call of `replay`: reads the batches of the range in time slices, repeats each, and compares. */
 export class ReplayRun {
   readonly #settings: ReplaySettings;
+  readonly #target: ReplayTarget;
   readonly #streams: OldStreams;
   readonly #replayer: BatchReplayer;
   readonly #comparison: Comparison;
@@ -29,14 +32,17 @@ export class ReplayRun {
   readonly #warnings: Warnings;
 
   constructor(target: ReplayTarget, settings: ReplaySettings) {
-    const { resolve, signal, ignore, listMax, idGap = 0, onto } = settings;
+    const { resolve, signal, ignore, listMax, idGap = 0 } = settings;
+    this.#target = target;
+    // Ignored differences are not noticed.
+    if (ignore.length > 0) target.noteDifference(target.link.base + 1);
     target.numbers.gap = idGap;
     this.#settings = settings;
     this.#streams = new OldStreams(target.parts, signal);
     this.#replayer = new BatchReplayer(target, this.#streams, resolve as never);
     this.#comparison = new Comparison(ignore);
     this.#tally = new Tally(listMax);
-    this.#warnings = new Warnings(target, onto.origin.offset);
+    this.#warnings = new Warnings(target);
   }
 
   async run(): Promise<ReplayReport<Tables>> {
@@ -48,7 +54,7 @@ export class ReplayRun {
   }
 
   *#steps(): Steps<ReplayReport<Tables>> {
-    const { link, onProgress, onDifference } = this.#settings;
+    const { link, onto, onProgress, onDifference } = this.#settings;
     const from = link.base + 1;
     const to = yield* this.#lastOffset();
     const tellProgress = () => onProgress?.({ from, to, offset: link.base, counts: this.#tally.counts });
@@ -60,11 +66,13 @@ export class ReplayRun {
       const difference = yield* this.#repeat(yield* batches.at(offset));
       if (difference === undefined) continue;
       this.#tally.addDifference(difference);
+      this.#target.noteDifference(offset);
       this.#warnings.checkDifference(offset);
       if (onDifference !== undefined) yield* settled(onDifference(cloneData(difference)));
     }
     tellProgress();
-    return { ...this.#tally.report(from, to, yield* settled(this.#differentRows())), warnings: [...link.warnings] };
+    const report = this.#tally.report(from, to, yield* settled(this.#differentRows()));
+    return { ...report, warnings: warningsOf(link, onto.origin.offset) };
   }
 
   *#lastOffset(): Steps<number> {
@@ -80,15 +88,15 @@ export class ReplayRun {
   *#repeat(original: AnyBatch): Steps<ReplayDifference<Tables> | undefined> {
     const found = yield* settled(this.#settings.source.commandOf(original));
     this.#warnings.checkBatch(original);
-    if (found === undefined || 'reason' in found) return this.#merge(original, found);
-    if (this.#isExcluded(original)) return this.#merge(original, { name: found.name, reason: 'excluded' });
+    if (found === undefined || 'reason' in found) return yield* this.#merge(original, found);
+    if (this.#isExcluded(original)) return yield* this.#merge(original, { name: found.name, reason: 'excluded' });
     let result = this.#replayer.run(original, found);
     while (result instanceof MissingStreams) {
       yield this.#streams.load(result);
       result = this.#replayer.run(original, found);
     }
     this.#streams.trim();
-    if ('reason' in result) return this.#merge(original, result);
+    if ('reason' in result) return yield* this.#merge(original, result);
     this.#tally.addReplayed(found.name);
     return this.#compare(original, result, found);
   }
@@ -104,8 +112,10 @@ export class ReplayRun {
     return handOutBatch(batch, this.#settings.link.parts.settings.development);
   }
 
-  #merge(original: AnyBatch, obstacle: Obstacle | undefined): ReplayDifference<Tables> | undefined {
-    const result = this.#replayer.merge(this.#handOut(original));
+  *#merge(original: AnyBatch, obstacle: Obstacle | undefined): Steps<ReplayDifference<Tables> | undefined> {
+    const batch = yield* batchToMerge(this.#target, original);
+    if (batch === undefined) this.#warnings.addUndo(original.offset);
+    const result = this.#replayer.merge(this.#handOut(batch ?? original));
     if (obstacle !== undefined) this.#tally.addMerged({ offset: original.offset, ...obstacle });
     return result && this.#compare(original, result);
   }

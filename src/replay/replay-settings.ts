@@ -98,7 +98,8 @@ function checkIgnored({ engine, settings }: FullParts, ignore: unknown): void {
   const isKnown = (path: string): boolean =>
     [...tables, ...settings.events].some(
       ([name, { shape }]) =>
-        path === name || (path.startsWith(`${name}.`) && hasPath(shape, [path.slice(name.length + 1)])),
+        path === name ||
+        (path.startsWith(`${name}.`) && (shape.kind === 'plain' || hasPath(shape, [path.slice(name.length + 1)]))),
     );
   const unknown = ignore.find((path) => !isKnown(path));
   if (unknown !== undefined)

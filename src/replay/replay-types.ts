@@ -153,6 +153,6 @@ export interface MergedCommand {
   readonly offset: number;
   readonly name: string;
   readonly reason: MergedReason;
-  /** For the reason `user`: the field that the handler has read. */
+  /** For the reason `user`: the field that the handler has read, or `*` if it has copied the user. */
   readonly field?: string;
 }

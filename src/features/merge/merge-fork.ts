@@ -16,6 +16,7 @@ import { readFork, type ForkChanges } from './fork-changes.js';
 import { FORK_LINK, type ForkLink } from './fork-link.js';
 import { firedTimersError, renumberTimers } from './fork-timers.js';
 import { MergeAttempts } from './merge-attempts.js';
+import { REPLAYED_SEQUENCE, warningError, warningsOf } from './replay-warnings.js';
 import { checkTypes, commitMerge, previewMerge, type Merge } from './run-merge.js';
 
 type Parts = MergeParts & EventParts;
@@ -49,18 +50,19 @@ export async function mergeFork(
   const { resolve, events = false, timers = false, dryRun = false, meta = {}, signal } = options;
   checkTypes('function', { resolve });
   checkTypes('boolean', { events, timers, dryRun });
+  const ignored = ignoredWarnings(options);
   const link = linkOf(fork, parts);
-  const theirs = ofProgram(link, await readFork(link, { origin: fork.origin.offset, withEvents: events, signal }));
+  const { offset: origin } = fork.origin;
+  const theirs = ofProgram(link, await readFork(link, { origin, withEvents: events, signal }));
   checkDefinitions(link, theirs);
   if (timers && link.hasFiredTimers) throw firedTimersError();
-  const warnings = warningErrors(link, options);
 
   const { lineage } = link.parts.log;
   const attempts = attemptsByFork.get(fork) ?? new MergeAttempts(parts, lineage);
   attemptsByFork.set(fork, attempts);
   const { id = attempts.newId() } = options;
   const { changes, finish } = writesOf(theirs, timers);
-  const about = { merges: lineage, ...(link.base > fork.origin.offset && { replayedTo: link.base }) };
+  const replayed = link.base > origin ? link.base : 0;
   const merge: Merge = {
     refusal: 'the fork cannot be merged',
     resolve,
@@ -68,15 +70,19 @@ export async function mergeFork(
     changes(tx) {
       checkMergeable(link, attempts);
       if (dryRun) attempts.checkId(id);
+      const warnings = warningsOf(link, origin)
+        .filter(({ kind }) => !ignored.has(kind))
+        .map(warningError);
       if (dryRun) tx.violations.push(...warnings);
       else if (warnings[0] !== undefined) throw warnings[0];
+      raiseSequence(tx, REPLAYED_SEQUENCE, replayed);
       return changes(tx);
     },
     finish(tx) {
       finish(tx);
       if (!dryRun) attempts.ids.add(id);
     },
-    options: { id, evenEmpty: true, meta: isPlainObject(meta) ? { ...meta, ...about } : meta },
+    options: { id, evenEmpty: true, meta: isPlainObject(meta) ? { ...meta, merges: lineage } : meta },
   };
   if (dryRun) return previewMerge(parts, merge);
   const merged = (await commitMerge(parts, writer, merge)) as { readonly offset: number; readonly repeated?: true };
@@ -85,23 +91,19 @@ export async function mergeFork(
   return merged;
 }
 
+function ignoredWarnings({ timers, ignoreWarnings = [] }: AnyMergeOptions): ReadonlySet<unknown> {
+  if (!Array.isArray(ignoreWarnings))
+    throw new MemoirError('OptionInvalid', 'ignoreWarnings must be a list of kinds', { path: 'ignoreWarnings' });
+  const kinds = new Set<unknown>(ignoreWarnings);
+  return timers === true ? kinds : kinds.add('timer');
+}
+
 function linkOf(fork: AnyFork | undefined, parent: Parts): ForkLink<Parts> {
   const link = fork?.[FORK_LINK];
   if (link?.parent !== parent)
     throw new MemoirError('OptionInvalid', 'merge needs a fork that this store has made with `fork`');
   link.check();
   return link;
-}
-
-function warningErrors({ warnings }: ForkLink<Parts>, { timers, ignoreWarnings = [] }: AnyMergeOptions): MemoirError[] {
-  if (!Array.isArray(ignoreWarnings))
-    throw new MemoirError('OptionInvalid', 'ignoreWarnings must be a list of kinds', { path: 'ignoreWarnings' });
-  return warnings
-    .filter(({ kind }) => !ignoreWarnings.includes(kind) && (kind !== 'timer' || timers === true))
-    .map(({ kind, offset, message }) => {
-      const text = `the replay has warned that ${message}. To merge anyway, pass \`ignoreWarnings: ['${kind}']\``;
-      return new MemoirError('Conflict', text, { reason: 'ReplayWarning', offset });
-    });
 }
 
 /** Runs in the transaction, since an erasure, a restore or another merge may have come first. */
@@ -127,13 +129,12 @@ function writesOf({ changes, events, sequences }: ForkChanges, withTimers: boole
     changes: (tx) => (withTimers ? [...rows, ...renumberTimers(tx, timers)] : rows),
     finish(facade) {
       const tx = PublicTransaction.openOf(facade);
-      raiseSequences(tx, sequences);
+      for (const [name, last] of sequences) if (!name.startsWith(RESERVED_PREFIX)) raiseSequence(tx, name, last);
       for (const { type, data, stream } of events) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
     },
   };
 }
 
-function raiseSequences(tx: OpenTransaction, sequences: ReadonlyMap<string, number>): void {
-  for (const [name, last] of sequences)
-    if (!name.startsWith(RESERVED_PREFIX) && last > (tx.storedSequences.get(name) ?? 0)) tx.recordSequence(name, last);
+function raiseSequence(tx: OpenTransaction, name: string, last: number): void {
+  if (last > (tx.storedSequences.get(name) ?? 0)) tx.recordSequence(name, last);
 }

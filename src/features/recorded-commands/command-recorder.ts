@@ -5,7 +5,7 @@ import { copyPlain, setOwn, sizeOf } from '../../codecs/values/plain-data.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import type { User } from '../../protocol/caller.js';
 import { personalRules, type PersonalRule } from '../events/personal-fields.js';
-import { deletePath, hasPath, omittedPaths, type FieldPath } from './omitted-fields.js';
+import { checkPath, deletePath, omittedPaths, type FieldPath } from './omitted-fields.js';
 import { hasFreeOrder, propertyOrder } from './property-order.js';
 import type { RecordSettings } from './record-options.js';
 import { checksumOf, type IncompleteReason, type StoredRecording } from './stored-record.js';
@@ -69,6 +69,7 @@ export class CommandRecorder {
       if (user[field] === undefined) record.unset = [...(record.unset ?? []), field];
       else setOwn(record.user, field, copyPlain(user[field], 'MetaInvalid'));
     }
+    if (Object.keys(user).some((field) => field !== 'id' && !userFields.includes(field))) record.partialUser = true;
     if (userRules !== undefined) record.userRules = storedRules(userRules, record.user);
   }
 
@@ -118,8 +119,7 @@ function checkRule({ path, keyFields, fields }: PersonalRule, shape: Shape, omit
   const branches = shape.kind === 'union' ? shape.branches : [shape];
   if (branches.some(({ kind }) => kind === 'list' || kind === 'tuple'))
     throw invalid(path, 'needs an input that is an object, not a list');
-  const unknown = [...keyFields, ...fields.keys()].find((name) => !hasPath(shape, [name]));
-  if (unknown !== undefined) throw invalid(path, `the input has no field ${show(unknown)}`);
+  for (const name of [...keyFields, ...fields.keys()]) checkPath(path, shape, [name]);
   const missing = keyFields.find((name) => omitted.some(([first]) => first === name));
   if (missing !== undefined) throw invalid(`${path}.key`, `${show(missing)} is in omit, but erasure needs the key`);
 }

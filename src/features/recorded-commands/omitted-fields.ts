@@ -10,9 +10,16 @@ export type FieldPath = readonly string[];
 export function omittedPaths(option: string, given: unknown, shape: Shape): readonly FieldPath[] {
   if (!Array.isArray(given) || !given.every((path) => typeof path === 'string'))
     throw invalid(option, `must be true or a list of fields, such as ['card.number'], got ${show(given)}`);
-  const unknown = given.find((path) => !hasPath(shape, path.split('.')));
-  if (unknown !== undefined) throw invalid(option, `the input has no field ${show(unknown)}`);
-  return given.map((path) => path.split('.'));
+  const paths = given.map((path) => path.split('.'));
+  for (const path of paths) checkPath(option, shape, path);
+  return paths;
+}
+
+/** @throws `DefinitionInvalid` unless the type of an input shows that it can have a field */
+export function checkPath(option: string, shape: Shape, path: FieldPath): void {
+  if (hasPath(shape, path)) return;
+  const advice = 'Its type must name it: end a transform with `.pipe(schema)`, and name a field of any type as a whole';
+  throw invalid(option, `the input has no field ${show(path.join('.'))}. ${advice}`);
 }
 
 /** True if data of a shape can have a field. */
@@ -39,7 +46,6 @@ function itemsAndBranches(shape: Shape): readonly Shape[] {
 }
 
 function fieldsNamed(shape: Shape, name: string): readonly Shape[] {
-  if (shape.kind === 'plain') return [shape];
   if (shape.kind === 'map') return [shape.item];
   if (shape.kind !== 'record') return [];
   return shape.fields.filter((field) => name === '*' || field.name === name).map((field) => field.shape);

@@ -34,6 +34,8 @@ export interface StoredRecording {
   readonly user: User & Readonly<Record<string, unknown>>;
   /** The chosen fields that the user did not have. */
   readonly unset?: readonly string[];
+  /** Set if the user had fields that were not chosen. */
+  readonly partialUser?: true;
   readonly input?: unknown;
   /** See `propertyOrder`. */
   readonly order?: readonly number[] | undefined;

@@ -9,11 +9,9 @@ import type { ReplayTarget } from '../running/replay-target.js';
 /** Notes in a fork why it may differ from the store for other reasons than its handlers. */
 export class Warnings {
   readonly #target: ReplayTarget;
-  readonly #origin: number;
 
-  constructor(target: ReplayTarget, origin: number) {
+  constructor(target: ReplayTarget) {
     this.#target = target;
-    this.#origin = origin;
   }
 
   /** Call it before the batch is repeated. */
@@ -23,10 +21,6 @@ export class Warnings {
     if (sequence !== undefined && meta['upgrade'] === undefined) {
       const problem = `has drawn an id of ${show(sequence)} that the fork has given out, too`;
       this.#add('id', offset, `${problem}: replay on a new fork, with the option idGap`);
-    }
-    if (meta['merges'] !== undefined && Number(meta['replayedTo']) > this.#origin) {
-      const problem = 'has corrected commands that this replay has run again, so the correction may count twice';
-      this.#add('correction', offset, `${problem}: fork after it, or check the rows that it changes`);
     }
     if (this.#firesMovedTimer(batch))
       this.#add('timer', offset, 'has fired a timer that has another time in the fork: if merged, it fires again');
@@ -38,6 +32,14 @@ export class Warnings {
     if (offset > erasure) return;
     const problem = `may differ only because batch ${erasure} has erased data from the past`;
     this.#add('erasure', offset, `${problem}: exclude the commands that also differ with their old handlers`);
+  }
+
+  addUndo(offset: number): void {
+    this.#add(
+      'undo',
+      offset,
+      'has undone the original changes, and not those of the replay: check its rows and events',
+    );
   }
 
   #firesMovedTimer(batch: AnyBatch): boolean {

@@ -9,6 +9,7 @@ import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
 import { SESSION_TABLES } from '../../protocol/session-table-names.js';
 import { upgradeSequence, UPGRADES_BASE } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
+import { REPLAYED_SEQUENCE } from '../../features/merge/replay-warnings.js';
 import { isCounter } from '../../full-store/forks/past-metadata.js';
 
 /** They keep what clients were really told and what was really sent, so that a saved fork does nothing twice. */
@@ -19,7 +20,8 @@ export function copyBookkeeping(tx: OpenTransaction, { changes, sequences }: Any
   if (sequences === undefined) return;
   for (const [name, value] of Object.entries(sequences)) {
     const ours = tx.changedSequences?.get(name) ?? tx.storedSequences.get(name) ?? 0;
-    if (isCounter(name) ? value > ours : isLoggedSetting(name)) tx.recordSequence(name, value);
+    if (isCounter(name) || name === REPLAYED_SEQUENCE ? value > ours : isLoggedSetting(name))
+      tx.recordSequence(name, value);
   }
 }
 

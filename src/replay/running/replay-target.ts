@@ -18,6 +18,10 @@ export class ReplayTarget {
   readonly parts: FullParts;
   readonly numbers: OriginalNumbers;
   isBusy = false;
+  /** The first batch of the store that may have done something else in the fork. */
+  firstDifference = Infinity;
+  /** From which batch of the store on the offsets of the fork are ahead, and how far. */
+  readonly #shifts: { readonly from: number; readonly by: number }[] = [];
   /** Only for a state machine. */
   readonly #limits: LoggedLimits | undefined;
 
@@ -51,7 +55,19 @@ export class ReplayTarget {
     this.numbers.advance(original, parts.metadata.sequences);
     link.base = original.offset;
     link.headAtBase = batch.offset;
+    const by = batch.offset - original.offset;
+    if (this.#shifts.at(-1)?.by !== by) this.#shifts.push({ from: original.offset, by });
     return batch;
+  }
+
+  noteDifference(offset: number): void {
+    this.firstDifference = Math.min(this.firstDifference, offset);
+  }
+
+  /** The batch that stands for one of the store, if the fork still has it. */
+  batchFor(offset: number): AnyBatch | undefined {
+    const shift = this.#shifts.findLast(({ from }) => from <= offset);
+    return shift && this.parts.log.find(offset + shift.by);
   }
 
   /** The batch keeps its id, which folds and streams see, unless a transaction of the fork has used that. */

@@ -1,6 +1,7 @@
-import type { AnyCommand } from '../../commands/command-types.js';
+import type { AnyCommand, CommandRecordingOptions } from '../../commands/command-types.js';
 import { infoOfCall } from '../../commands/run-once.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
+import { deletePath } from '../../features/recorded-commands/omitted-fields.js';
 import { outcomeOf } from '../../features/recorded-commands/recorded-command.js';
 import { callCoder } from '../../fsm/call-encoding.js';
 import { decodeCommand, type EncodedCommand } from '../../fsm/command-encoding.js';
@@ -68,7 +69,15 @@ export class EntrySource implements CommandSource {
       const info = call === undefined ? { index, term, at: tx.at } : infoOfCall(call, tx.at, index, term);
       return this.#commands.get(name)!.handler(tx, decode() as never, info);
     };
-    const describe = () => ({ name, input: decode(), user: call?.user });
+    const describe = () => ({ name, input: withoutOmitted(this.#commands.get(name)!, decode()), user: call?.user });
     return { name, run: batch, outcome: outcomeOf(batch), hasAnswer: call !== undefined, execute, describe };
   }
+}
+
+/** Entries have the whole input, but reports get printed. */
+function withoutOmitted({ options }: AnyCommand, input: unknown): unknown {
+  const { omit = [] } = options as CommandRecordingOptions<unknown>;
+  if (omit === true) return undefined;
+  for (const path of omit) deletePath(input, path.split('.'));
+  return input;
 }

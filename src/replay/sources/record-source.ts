@@ -1,11 +1,13 @@
 import type { AnyCommand } from '../../commands/command-types.js';
-import { cloneData } from '../../codecs/values/plain-data.js';
-import { recordedCommand, type RecordedCommand } from '../../features/recorded-commands/recorded-command.js';
+import { recordedCommand } from '../../features/recorded-commands/recorded-command.js';
+import { storedRecordOf } from '../../features/recorded-commands/stored-record.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
 import { callInfo } from '../../protocol/caller.js';
 import { COMMAND_IDS, SESSIONS } from '../../protocol/session-table-names.js';
-import { CannotRerun, type CommandSource, type FoundCommand, type Rerun } from './command-source.js';
+import { REDO, UNDO } from '../../protocol/undo.js';
+import type { CommandSource, FoundCommand, Rerun } from './command-source.js';
 import { CurrentCommand } from './current-command.js';
+import { withRecordedUser } from './recorded-user.js';
 
 /** Takes commands from the records that a server has put into their batches. */
 export class RecordSource implements CommandSource {
@@ -20,13 +22,13 @@ export class RecordSource implements CommandSource {
     const record = recordedCommand(batch);
     if (record === undefined) return unrecordedCommand(batch);
     const { name, version, input, user, incomplete, run, outcome } = record;
-    if (incomplete === 'builtIn') return { name, reason: incomplete };
+    if (name === UNDO || name === REDO) return { name, reason: 'builtIn' };
     const command = this.#commands.get(name);
     if (command === undefined) return { name, reason: 'removed' };
     if (!command.reads(version)) return { name, reason: 'version' };
     if (incomplete !== undefined) return { name, reason: incomplete };
     const execute: Rerun['execute'] = (tx) =>
-      withRecordedUser(record, (watched) => {
+      withRecordedUser(record, storedRecordOf(batch.meta)!.partialUser === true, (watched) => {
         const info = withTrace(callInfo(watched, record.id, tx.at), batch.meta);
         return command.handler(tx, command.read(version, input) as never, info);
       });
@@ -39,27 +41,6 @@ function unrecordedCommand({ meta, changes }: AnyBatch): FoundCommand {
   const name = meta['command'];
   const isServed = changes.some(({ table, after }) => after && (table === SESSIONS || table === COMMAND_IDS));
   return isServed && typeof name === 'string' ? { name, reason: 'unrecorded' } : undefined;
-}
-
-/** @throws `CannotRerun` if the handler has asked for a field that the record lacks, whatever it did afterwards */
-function withRecordedUser({ name, user }: RecordedCommand, run: (user: RecordedCommand['user']) => unknown): unknown {
-  const missing: string[] = [];
-  const note = (target: object, field: string | symbol): object => {
-    // `JSON.stringify` asks every object for `toJSON`.
-    if (typeof field === 'string' && !(field in target) && field !== 'toJSON') missing.push(field);
-    return target;
-  };
-  const watched = new Proxy(cloneData(user), {
-    get: (target, field): unknown => Reflect.get(note(target, field), field),
-    has: (target, field) => field in note(target, field),
-  });
-  try {
-    const value = run(watched);
-    if (missing.length === 0 || value instanceof Promise) return value;
-  } catch (error) {
-    if (missing.length === 0) throw error;
-  }
-  throw new CannotRerun({ name, reason: 'user', field: missing[0]! });
 }
 
 function withTrace<A extends object>(info: A, { traceparent, tracestate }: Meta): A {

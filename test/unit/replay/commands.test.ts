@@ -169,6 +169,23 @@ describe('commands that cannot run again', () => {
     ]);
   });
 
+  it.each([
+    [(user: object) => structuredClone(user), '*'],
+    [(user: object) => ({ ...user }), '*'],
+    [(user: object) => Object.hasOwn(user, 'team'), 'team'],
+  ])('merges one that uses the user as in %s', async (use, field) => {
+    const { store } = await withDeposits();
+    const { report } = await replayed(store, { open: command(t.string, (_tx, _id, { user }) => use(user)) });
+    expect(report).toMatchObject({ merged: [{ reason: 'user', field }], rows: [] });
+  });
+
+  it('runs one that copies a user whose fields are all recorded', async () => {
+    const copy = command(t.null, (_tx, _input, { user }) => ({ ...user }));
+    const { store, send } = recordedShop({}, { commands: { copy }, record: { user: ['role', 'team'] } });
+    await send('copy');
+    expect((await replayed(store, { copy })).report.verdict).toBe('same');
+  });
+
   it('merges one that reads events which are gone', async () => {
     const { store, send } = await withDeposits(1, 2);
     await send('statement', 'a');
@@ -204,6 +221,13 @@ describe('a state machine', () => {
     for (const data of fsm.timerEntries({ at: Date.now() + 1000 })) await propose(data);
     return { store: fsm.store, entries, roll };
   }
+
+  it('reports no omitted field', async () => {
+    const { store, entries, roll } = await machine();
+    const add = { ...doubling.add, options: { omit: ['amount'] } };
+    const { report } = await replayed(store, { roll, add }, { entries });
+    expect(report.differences[0]?.command?.input).toEqual({ id: 'a' });
+  });
 
   it('is replayed from its entries', async () => {
     const { store, entries, roll } = await machine();

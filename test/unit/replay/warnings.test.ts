@@ -39,9 +39,16 @@ describe('an earlier correction', () => {
     using later = await store.fork({ at: 2 });
     expect((await replay(store, { onto: later, commands })).warnings).toEqual([]);
     const { onto } = await replayed(store, doubling);
-    await expect(store.merge(onto, { ignoreWarnings: ['id'] })).rejects.toMatchObject({ ...REFUSED, offset: 3 });
+    await expect(store.merge(onto, { ignoreWarnings: ['id'] })).rejects.toMatchObject({ ...REFUSED, offset: 2 });
     await store.merge(onto, { ignoreWarnings: ['correction'] });
     expect(store.now().accounts.get('a')?.balance).toBe(20);
+  });
+
+  it('also counts if it was merged after the replay', async () => {
+    const { store } = await withDeposits(10);
+    const [first, second] = [await replayed(store, doubling), await replayed(store, doubling)];
+    await store.merge(first.onto);
+    await expect(store.merge(second.onto, { resolve: () => 'theirs' })).rejects.toMatchObject(REFUSED);
   });
 });
 
