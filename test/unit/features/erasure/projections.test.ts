@@ -81,6 +81,13 @@ describe('the projections of a store', () => {
     expect([...store.now().visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
   });
 
+  it('show the rows that are left in their past if they were searched, since no rebuild could mend it', async () => {
+    const store = fill(create(1));
+    await store.erase(p1);
+    expect([...store.asOf(4).visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
+    await expect(store.rebuild(visits)).rejects.toMatchObject({ code: 'OffsetCompacted' });
+  });
+
   it('are searched if their folds fail without the erased values', async () => {
     const firsts = projection({
       name: 'firsts',
