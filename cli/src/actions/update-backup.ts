@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemoirError } from 'memoir';
 import { fileLog, type BackupUpdate } from 'memoir/log/file';
 
-import type { Folder } from '../data/folder.js';
+import { hasDataFiles, isBeingReplaced, type Folder } from '../data/folder.js';
 import { folderAt, locate, type DataOptions } from '../data/locate.js';
 import { EXIT, Failure, isMemoirError } from '../failure.js';
 import { rangeText } from '../output/log-facts.js';
@@ -24,7 +24,7 @@ export async function runUpdate(terminal: Terminal, from: string, to: string, op
   const { dir } = folderAt(to);
   const source = await locate(from, options);
   // Fails with a sentence that says what is missing.
-  if (await source.isMissing()) await source.inspect();
+  if (await lacksData(source)) await source.inspect();
   const update = (): Promise<BackupUpdate> => updateOnce(terminal, source, dir);
   const print = (done: BackupUpdate): Promise<void> =>
     terminal.write(`${options.json === true ? JSON.stringify(done) : updateText(done)}\n`);
@@ -38,6 +38,11 @@ export async function runUpdate(terminal: Terminal, from: string, to: string, op
     if (options.every === undefined)
       throw new Failure(EXIT.interrupted, `interrupted: ${to} has lost nothing, but is not up to date`);
   }
+}
+
+async function lacksData(source: Folder | PostgresLog): Promise<boolean> {
+  if (source instanceof PostgresLog) return source.isMissing();
+  return !(await hasDataFiles(source.dir)) && !(await isBeingReplaced(source.dir));
 }
 
 /** Yields the updates that copy something, or follow a failure. Throws when the terminal's signal aborts. */

@@ -1,7 +1,7 @@
 import { fileLog, type LogReport } from 'memoir/log/file';
 
 import { EXIT, Failure } from '../failure.js';
-import { inspectFolder } from '../data/folder.js';
+import { inspectFolder, isBackup } from '../data/folder.js';
 import { locate, type DataOptions } from '../data/locate.js';
 import { sizeOf } from '../output/byte-size.js';
 import { rangeText } from '../output/log-facts.js';
@@ -26,7 +26,13 @@ export async function runVerify(
   else await terminal.write(reportText(report, isTorn));
   if (report.isWhole || isTorn) return;
   if (!hasState(report)) throw new Failure(EXIT.damaged, `${dir} is damaged beyond repair: use another backup`);
-  throw new Failure(EXIT.damaged, `${dir} is damaged. "memoir repair ${dir}" keeps batches up to ${report.head}`);
+  const repair = `"memoir repair ${dir}" keeps batches up to ${report.head}`;
+  if (!(await isBackup(dir))) throw new Failure(EXIT.damaged, `${dir} is damaged. ${repair}`);
+  const lastResort = `Only if there is no whole one: ${repair}, but a partial copy can have values that were erased`;
+  throw new Failure(
+    EXIT.damaged,
+    `${dir} is damaged or incomplete: copy it again, or use another backup. ${lastResort}`,
+  );
 }
 
 /** True if a store can be opened from what a repair keeps. */

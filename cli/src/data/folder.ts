@@ -81,12 +81,20 @@ export async function isBeingReplaced(dir: string): Promise<boolean> {
   return (await stat(join(dir, 'backup-next')).catch(() => undefined)) !== undefined;
 }
 
+/** True for a backup, or a copy of one. */
+export async function isBackup(dir: string): Promise<boolean> {
+  return (await stat(join(dir, 'backup-of')).catch(() => undefined)) !== undefined;
+}
+
+export async function hasDataFiles(dir: string): Promise<boolean> {
+  return (await readdir(dir).catch(() => [])).some((name) => DATA_FILE.test(name));
+}
+
 /** Names a folder within this one that has data, since people often give the one above. */
 async function elsewhere(dir: string): Promise<string> {
   for (const entry of await readdir(dir, { withFileTypes: true })) {
     if (!entry.isDirectory()) continue;
-    const names = await readdir(join(dir, entry.name)).catch(() => []);
-    if (names.some((name) => DATA_FILE.test(name))) return `, but ${join(dir, entry.name)} has`;
+    if (await hasDataFiles(join(dir, entry.name))) return `, but ${join(dir, entry.name)} has`;
   }
   return ': none of its files is called log-….avro or snapshot-….avro';
 }

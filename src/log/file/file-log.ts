@@ -14,7 +14,7 @@ import type { Host } from './host/host.js';
 import { nodeHost } from './host/node-host.js';
 import { summarizeLog, type LogSummary } from './log-summary.js';
 import { repairFileLog, type LogRepair, type RepairOptions } from './repair/repair.js';
-import { verifyFileLog, type LogReport } from './repair/verify.js';
+import { verifyLiveLog, type LogReport } from './repair/verify.js';
 import { copyLog } from './backup/copy-log.js';
 import {
   restoreFolder,
@@ -89,7 +89,10 @@ export interface FileLogPlan extends LogPlan {
   /**
    * Reads the whole log and reports what it holds, what is damaged, and how much a repair would keep. Changes nothing.
    * Snapshots are decoded and their rows compared with the state hash, which takes as long as loading them. If the
-   * codec of a snapshot is not available, only its checksum is verified.
+   * codec of a snapshot is not available, only its checksum is verified. Begins again if an erasure or an update of a
+   * backup replaces the files meanwhile.
+   *
+   * @throws `LogRefused` if that goes on, or was interrupted
    */
   verify(): Promise<LogReport>;
   /**
@@ -160,7 +163,7 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
     open: () => openFileLog(settings),
     follow: () => followFileLog(settings.host, dir),
     inspect: () => summarizeLog(settings.host, dir),
-    verify: () => verifyFileLog(settings.host, dir, codecs),
+    verify: () => verifyLiveLog(settings.host, dir, codecs),
     async repair(changes = {}) {
       checkRepair(changes);
       return repairFileLog(settings.host, dir, codecs, changes);

@@ -11,11 +11,8 @@ import { readShutdownMarker } from '../recovery/shutdown-marker.js';
 import { missingBatches, missingFiles } from './backup-manifest.js';
 import { readCompletedBackup, type BackupRecord } from './backup-record.js';
 import { contentsFolder, contentsId } from './contents-id.js';
+import { retryReading } from './retry-reading.js';
 import { causeOfDamage, checkComplete } from './source-damage.js';
-
-/** Attempts to open all files while the writer removes or replaces some, and the time between two of them. */
-const ATTEMPTS = 100;
-const WAIT_MS = 20;
 
 /**
  * Reads a folder as it is now. All files are opened first: an open file stays readable when the writer removes or
@@ -32,7 +29,7 @@ export async function withFrozenFolder<A>(
 ): Promise<A> {
   const { disk } = host;
   const root = (await disk.realPath?.(path)) ?? path;
-  for (let left = ATTEMPTS; left > 0; left--) {
+  return retryReading(host, path, async () => {
     const dir = await contentsFolder(disk, root);
     // Before the entries, so that no consumer is ahead of them.
     const positions = await filePositionStore(disk, dir).load();
@@ -49,17 +46,15 @@ export async function withFrozenFolder<A>(
         const [newest = 0] = await log.shelf.list();
         if (newest > log.head)
           throw new MemoirError('Damaged', `${path} has lost the entries ${log.head + 1} to ${newest}`, { file: path });
-        return await use({ log, positions, record });
+        return { value: await use({ log, positions, record }) };
       }
     } catch (error) {
       throw await causeOfDamage(host, dir, error);
     } finally {
       await files.close();
     }
-    await new Promise<void>((resolve) => host.after(WAIT_MS, resolve));
-  }
-  const advice = 'try again. If an erasure or repair was interrupted, open the log for writing, which completes it';
-  throw new MemoirError('LogRefused', `the files of ${path} are being replaced: ${advice}`, { file: path });
+    return undefined;
+  });
 }
 
 class PinnedFiles {

@@ -44,9 +44,14 @@ type ReadSource = <A>(use: (source: FrozenLog) => Promise<A>, from?: number) => 
 export async function updateBackup(settings: FolderCopySettings, read: ReadSource, dir: string): Promise<BackupUpdate> {
   const { host } = settings;
   try {
-    await checkTarget(host.disk, dir);
+    const names = await listIfExists(host.disk, dir);
+    checkTarget(dir, names);
+    // A wrong source must not leave a folder behind.
+    if (names.length === 0) await read((source) => Promise.resolve(checkExists(source)), Number.MAX_SAFE_INTEGER);
     await host.disk.makeDir(dir);
-    const lock = await acquireWriterLock(host, dir);
+    const lock = await acquireWriterLock(host, dir).catch((error: unknown) => {
+      throw withBackupAdvice(error, dir);
+    });
     try {
       return await updateLocked({ ...settings, host: { ...host, disk: fencedDisk(host.disk, lock) } }, read, dir);
     } finally {
@@ -57,8 +62,20 @@ export async function updateBackup(settings: FolderCopySettings, read: ReadSourc
   }
 }
 
-async function checkTarget(disk: Disk, dir: string): Promise<void> {
-  const names = await listIfExists(disk, dir);
+/** The advice of the lock itself is for those who open a store. */
+function withBackupAdvice(error: unknown, dir: string): unknown {
+  if (!(error instanceof MemoirError) || error.code !== 'LogLocked') return error;
+  const { holder, file = dir } = error;
+  const who = holder ?? 'another process';
+  const message = `${dir} is being updated or written to by ${who}: try again when it has finished`;
+  return new MemoirError('LogLocked', message, { file, ...(holder !== undefined && { holder }) });
+}
+
+function checkExists({ log }: FrozenLog): void {
+  if (log.lineage === '') throw new Error('the source has no log');
+}
+
+function checkTarget(dir: string, names: readonly string[]): void {
   if (names.includes(BACKUP_RECORD) || names.includes(NEXT_BACKUP)) return;
   // An interrupted first update leaves these.
   if (names.every((name) => name === STAGED_BACKUP || name.startsWith('lock-'))) return;
@@ -76,9 +93,9 @@ async function updateLocked(settings: FolderCopySettings, read: ReadSource, dir:
   const update = backup && (await read((source) => copyNew(settings, source, backup), backup.end.last.offset));
   if (update !== undefined) return update;
   return read(async (source) => {
-    const { lineage, floor, head } = source.log;
+    const { floor, head } = source.log;
     if (backup !== undefined) await checkSource(source, backup);
-    if (lineage === '') throw new Error('the source has no log');
+    checkExists(source);
     await replaceBackup(settings, source, dir);
     return { dir, floor, head, copied: head + 1 - floor, isReplaced: backup !== undefined };
   });

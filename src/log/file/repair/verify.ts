@@ -1,10 +1,13 @@
 import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
+import { messageOf } from '../../../platform/error-message.js';
 import { missingBatches, missingFiles } from '../backup/backup-manifest.js';
 import { readCompletedBackup } from '../backup/backup-record.js';
+import { contentsId } from '../backup/contents-id.js';
+import { retryReading } from '../backup/retry-reading.js';
 import { verifyIndexes, type IndexReport } from '../segment-indexes/verify-indexes.js';
 import { logFilesOf, type LogFiles } from '../recovery/log-reset.js';
-import { readShutdownMarker } from '../recovery/shutdown-marker.js';
+import { readShutdownMarker, type ShutdownMarker } from '../recovery/shutdown-marker.js';
 import { unreadableError } from '../files/file-errors.js';
 import type { FileReport } from './file-report.js';
 import type { Host } from '../host/host.js';
@@ -46,6 +49,18 @@ export interface InspectedLog {
   readonly files: LogFiles;
 }
 
+/** Verifies a log whose files an erasure or an update may replace meanwhile. @throws (rejects) `LogRefused` */
+export function verifyLiveLog(host: Host, dir: string, codecs: readonly ByteCodec[]): Promise<LogReport> {
+  // What cannot be read is left to the report.
+  const identify = () => contentsId(host.disk, dir).catch(messageOf);
+  return retryReading(host, dir, async () => {
+    const contents = await identify();
+    if (contents === undefined) return undefined;
+    const value = await verifyFileLog(host, dir, codecs);
+    return contents === (await identify()) ? { value } : undefined;
+  });
+}
+
 /** Verifies a whole log without changing it. */
 export async function verifyFileLog(host: Host, dir: string, codecs: readonly ByteCodec[]): Promise<LogReport> {
   const { report } = await inspectLog(host, dir, codecs);
@@ -66,10 +81,11 @@ export async function inspectLog(
 ): Promise<InspectedLog> {
   // Before the files, to which an update may add.
   const record = await readCompletedBackup(host.disk, dir).catch(() => undefined);
+  const readMarker = () => readShutdownMarker(host.disk, dir).catch(() => 'unreadable' as const);
+  const marker = await readMarker();
   const names = await host.disk.list(dir).catch((cause: unknown) => {
     throw unreadableError(dir, cause);
   });
-  const marker = await readShutdownMarker(host.disk, dir).catch(() => 'unreadable' as const);
   const files = logFilesOf(names, typeof marker === 'object' ? marker : undefined);
   const inspection = await inspectFiles(host, dir, files, codecs);
   const { reports, ranges } = inspection;
@@ -86,7 +102,9 @@ export async function inspectLog(
     ...missingBatches(newestEntry, record?.manifest),
   ];
   const isComplete = lost === undefined && missing.length === 0;
-  const isWhole = !hasFault && canOpen && isComplete && (marker === undefined || isClean);
+  // A writer removes the marker before it appends.
+  const endsAsMarked = marker === undefined || isClean || hasMoved(marker, await readMarker());
+  const isWhole = !hasFault && canOpen && isComplete && endsAsMarked;
   const range = isWhole ? ranges[0] : newestRange(inspection, host.token());
   const newest = range.segments.at(-1)?.segment.header.lineage ?? files.start?.lineage ?? '';
   const report: LogReport = {
@@ -101,6 +119,10 @@ export async function inspectLog(
     files: reports,
   };
   return { report, range, files };
+}
+
+function hasMoved(before: ShutdownMarker | 'unreadable', after: ShutdownMarker | 'unreadable' | undefined): boolean {
+  return before !== 'unreadable' && after !== 'unreadable' && before.offset !== after?.offset;
 }
 
 /** Describes what a store lacks before the first entry. It goes by the names, since a writer may remove files. */

@@ -119,7 +119,9 @@ describe('an update', () => {
   it('refuses a folder that is not a backup, and a second update at once', async () => {
     await grow();
     const outcomes = await Promise.allSettled([update(), update()]);
-    expect(outcomes.filter(({ status }) => status === 'rejected')).toMatchObject([{ reason: { code: 'LogLocked' } }]);
+    expect(outcomes.filter(({ status }) => status === 'rejected')).toMatchObject([
+      { reason: { code: 'LogLocked', message: expect.stringMatching(/being updated .* finished$/) as string } },
+    ]);
     await restore();
     for (const dir of [data, restored])
       await expect(logIn(backup).updateBackup(dir)).rejects.toMatchObject({ code: 'LogNotEmpty' });

@@ -6,6 +6,7 @@ import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 
 const host = new SimulatedHost();
 const update = (disk: SimulatedDisk) => host.fireTimersUntil(host.plan(disk).updateBackup('backup'));
+const verify = (disk: SimulatedDisk) => host.plan(disk, { dir: 'backup' }).verify();
 
 const SITUATIONS = ['no backup', 'new batches', 'a backup without batches', 'an erasure'] as const;
 
@@ -64,7 +65,7 @@ describe.each(SITUATIONS)('an update that finds %s', (situation) => {
 });
 
 it.each(['new batches', 'an erasure'] as const)(
-  'restores at every step of an update with %s',
+  'restores and verifies at every step of an update with %s',
   async (situation) => {
     const prepared = await prepare(situation);
     const undisturbed = prepared.copy();
@@ -80,12 +81,21 @@ it.each(['new batches', 'an erasure'] as const)(
         await reached;
         return (await host.plan(disk, { dir }).restore('backup', { at })).head;
       };
-      const [{ head }, whole, past] = await host.fireTimersUntil(
-        Promise.all([update(disk), restore('whole'), restore('past', 2)]),
+      const [{ head }, whole, past, report] = await host.fireTimersUntil(
+        Promise.all([update(disk), restore('whole'), restore('past', 2), reached.then(() => verify(disk))]),
       );
       expect([2, head]).toContain(whole);
       expect(past).toBe(2);
+      expect([step, report.isWhole]).toEqual([step, true]);
+      expect([2, head]).toContain(report.head);
     }
   },
   120_000,
 );
+
+it('refuses to verify a backup whose replacement was interrupted', async () => {
+  const disk = await prepare('an erasure');
+  await disk.makeDir('backup/backup-next');
+  await disk.link('backup/clean', 'backup/backup-next/clean');
+  await expect(host.fireTimersUntil(verify(disk))).rejects.toThrow('are being replaced');
+});

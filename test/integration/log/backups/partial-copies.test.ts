@@ -119,6 +119,22 @@ it('promises no repair of a folder that has lost its beginning', async () => {
   }
 });
 
+it('advises to copy a partial backup again', async () => {
+  await backUp();
+  rmSync(path('backup', 'log-0000000000000003.avro'));
+  expect((await memoir('verify', path('backup'))).err).toContain('copy it again, or use another backup');
+});
+
+it('leaves nothing if the source of an update is the folder above the data', async () => {
+  await backUp();
+  rmSync(path('backup'), { recursive: true });
+  const outside = scratch();
+  const to = join(outside, 'new');
+  expect((await memoir('backup', root, to, '--update')).err).toContain(`but ${path('data')} has`);
+  await expect(logIn('.').updateBackup(to)).rejects.toThrow('the source has no log');
+  expect(readdirSync(outside)).toEqual([]);
+});
+
 function damage(file: string): void {
   writeFileSync(file, readFileSync(file, 'latin1').replace('Person 2', 'Parson 2'), 'latin1');
 }
