@@ -51,30 +51,20 @@ export function planMerge(
   const byRow = new Map<string, FoundVersions[]>();
   for (const one of versionsOf(parts, tx, changes))
     getOrInsert(byRow, rowId(one.table.name, one.key), () => []).push(one);
-  const deleted = presumesExpiry ? undefined : revivedAfterDeletion(parts, tx, [...byRow.values()]);
   const writes: RowWrite[] = [];
   for (const steps of byRow.values()) {
     const { table, key, ours, hasExpiredWithOthers } = steps[0]!;
     const merger = new RowMerger(tx, resolve, found);
-    let row = deleted?.has(steps[0]!) === true ? undefined : ours;
+    let row = presumesExpiry || !mayLive(steps, tx.at) ? ours : table.rowByKey(key);
     for (const step of steps) row = merger.merge({ ...step, ours: row });
     if (!merger.hasOpenConflict) writes.push({ table, key, row, hasExpiredWithOthers });
   }
   return { ...found, writes };
 }
 
-/** The first step of each missing row that would get a new life, although it is not known to have expired. */
-function revivedAfterDeletion(
-  parts: MergeParts,
-  tx: OpenTransaction,
-  rows: readonly (readonly Versions[])[],
-): ReadonlySet<Versions> {
-  const revived = rows
-    .filter((steps) => steps.some(({ table, theirs }) => theirs !== undefined && !isExpired(table, theirs, tx.at)))
-    .map((steps) => steps[0]!)
-    .filter(({ table, key, base }) => isExpired(table, base, tx.at) && table.rowByKey(key) === undefined);
-  const expired = deletedByExpiry(parts, revived);
-  return new Set(revived.filter((row) => !expired.has(row)));
+/** An expired row must not come back unnoticed: we may have changed or deleted it before its time. */
+function mayLive(steps: readonly Versions[], at: number): boolean {
+  return steps.some(({ table, theirs }) => theirs !== undefined && !isExpired(table, theirs, at));
 }
 
 /** Looks up our version of each row. One that expiry has deleted counts as unchanged. */

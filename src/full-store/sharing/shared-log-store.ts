@@ -4,6 +4,9 @@ import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
+import { isRange } from '../../features/undo/undo-range.js';
+import type { UndoRange } from '../../features/undo/undo-types.js';
+import type { Position } from '../../log/position.js';
 import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { Appended, Body } from '../../txn/transaction-types.js';
 import { LoggedStore, type LoggedStoreParts } from '../logged-store.js';
@@ -38,10 +41,25 @@ export class SharedLogStore<S extends Tables, E extends Events>
   }
 
   /** Includes the timers that other processes have just set. */
-  override async fireTimers(): Promise<FiredTimers> {
+  override fireTimers(): Promise<FiredTimers> {
+    return this.#afterSync(() => super.fireTimers());
+  }
+
+  /** A range is read before its transaction, and a dry run is not compared with the log. */
+  override undo(target: number | Position | UndoRange, options?: object): never {
+    const run = () => super.undo(target, options);
+    return isRange(target) || isDryRun(options) ? (this.#afterSync(run) as never) : run();
+  }
+
+  override merge(fork: { readonly origin: Position }, options?: object): Promise<never> {
+    const run = () => super.merge(fork, options);
+    return isDryRun(options) ? this.#afterSync(run) : run();
+  }
+
+  async #afterSync<A>(run: () => Promise<A>): Promise<A> {
     this.#parts.parts.transactions.checkNotNested();
     await this.sync();
-    return super.fireTimers();
+    return run();
   }
 
   writer(): Observable<WriterInfo> {
@@ -51,4 +69,8 @@ export class SharedLogStore<S extends Tables, E extends Events>
   async sync(): Promise<void> {
     return this.#parts.writer.sync();
   }
+}
+
+function isDryRun(options: { readonly dryRun?: unknown } | undefined): boolean {
+  return options?.dryRun === true;
 }

@@ -114,6 +114,11 @@ describe('the option record', () => {
     const one = command(t.strict({ id: t.string, card: t.strict({ pin: t.number }) }), () => 0, ofCommand as never);
     expect(() => servedBank({ record: true, commands: { one }, ...options })).toThrow(message);
   });
+
+  it('refuses to omit a field of an input whose type is unknown', () => {
+    const one = command(t.unknown, () => 0, { omit: ['pin'] });
+    expect(() => servedBank({ record: true, commands: { one } })).toThrow('Its type must name it');
+  });
 });
 
 describe('the option omit', () => {

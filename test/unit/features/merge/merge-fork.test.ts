@@ -95,17 +95,17 @@ describe('the rows of a merge', () => {
     const { store, fork, time } = await forked();
     fork.transact((tx) => tx.locks.update('l', { until }));
     time.now = 100;
-    await store.merge(fork);
+    await store.merge(fork, size === 0 ? {} : { resolve: () => 'theirs' });
     expect(store.now().locks.size).toBe(size);
   });
 
-  it.each([true, false])('that live longer conflict only with a deletion (deleted: %s)', async (isDeleted) => {
+  it.each([true, false])('that live longer conflict with an expiry or a deletion (deleted: %s)', async (isDeleted) => {
     const { store, fork, time } = await forked();
     fork.transact((tx) => tx.locks.update('l', { until: 200 }));
     if (isDeleted) store.transact((tx) => tx.locks.delete('l'));
     time.now = 100;
     store.transact((tx) => tx.nextId('x'));
-    expect((await store.merge(fork, { dryRun: true })).conflicts).toMatchObject(isDeleted ? [{ kind: 'delete' }] : []);
+    expect((await store.merge(fork, { dryRun: true })).conflicts).toMatchObject([{ kind: 'delete' }]);
   });
 
   it('are folded by projections, and sequences take the maximum', async () => {
