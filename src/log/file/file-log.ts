@@ -92,7 +92,7 @@ export interface FileLogPlan extends LogPlan {
    * codec of a snapshot is not available, only its checksum is verified. Begins again if an erasure or an update of a
    * backup replaces the files meanwhile.
    *
-   * @throws `LogRefused` if that goes on, or was interrupted
+   * @throws `LogRefused` if that goes on, or if the update was interrupted
    */
   verify(): Promise<LogReport>;
   /**

@@ -7,6 +7,7 @@ import { contentsId } from '../backup/contents-id.js';
 import { retryReading } from '../backup/retry-reading.js';
 import { verifyIndexes, type IndexReport } from '../segment-indexes/verify-indexes.js';
 import { logFilesOf, type LogFiles } from '../recovery/log-reset.js';
+import { isReplacing } from '../recovery/replacement-files.js';
 import { readShutdownMarker, type ShutdownMarker } from '../recovery/shutdown-marker.js';
 import { unreadableError } from '../files/file-errors.js';
 import type { FileReport } from './file-report.js';
@@ -58,6 +59,10 @@ export function verifyLiveLog(host: Host, dir: string, codecs: readonly ByteCode
     if (contents === undefined) return undefined;
     const value = await verifyFileLog(host, dir, codecs);
     return contents === (await identify()) ? { value } : undefined;
+  }).catch(async (error: unknown) => {
+    // After an interrupted erasure or repair, the report says what the folder has.
+    if (!isReplacing(await host.disk.list(dir).catch(() => []))) throw error;
+    return verifyFileLog(host, dir, codecs);
   });
 }
 

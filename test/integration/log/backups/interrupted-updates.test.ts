@@ -99,3 +99,11 @@ it('refuses to verify a backup whose replacement was interrupted', async () => {
   await disk.link('backup/clean', 'backup/backup-next/clean');
   await expect(host.fireTimersUntil(verify(disk))).rejects.toThrow('are being replaced');
 });
+
+it('reports on a folder whose erasure was interrupted', async () => {
+  const disk = await prepare('new batches');
+  const replacement = `backup/replace-${'0'.repeat(32)}`;
+  await disk.makeDir(replacement);
+  await disk.link('backup/clean', `${replacement}/clean`);
+  expect(await host.fireTimersUntil(verify(disk))).toMatchObject({ head: 2 });
+});
