@@ -67,7 +67,7 @@ export class ReplayRun {
       if (difference === undefined) continue;
       this.#tally.addDifference(difference);
       this.#target.noteDifference(offset);
-      this.#warnings.checkDifference(offset);
+      this.#warnings.checkDifference(difference);
       if (onDifference !== undefined) yield* settled(onDifference(cloneData(difference)));
     }
     tellProgress();

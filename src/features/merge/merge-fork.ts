@@ -9,12 +9,14 @@ import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
 import type { EventParts } from '../events/events-feature.js';
 import { eventsOf } from '../events/transaction-events.js';
+import { SlicedRead } from '../past-states/sliced-read.js';
 import { checkDefinitions } from './check-definitions.js';
 import type { AnyResolve } from './conflicts.js';
 import type { MergeParts } from './expired-rows.js';
 import { readFork, type ForkChanges } from './fork-changes.js';
 import { FORK_LINK, type ForkLink } from './fork-link.js';
 import { firedTimersError, renumberTimers } from './fork-timers.js';
+import { LaterUndos } from './later-undos.js';
 import { MergeAttempts } from './merge-attempts.js';
 import { REPLAYED_SEQUENCE, warningError, warningsOf } from './replay-warnings.js';
 import { checkTypes, commitMerge, previewMerge, type Merge } from './run-merge.js';
@@ -56,6 +58,8 @@ export async function mergeFork(
   const theirs = ofProgram(link, await readFork(link, { origin, withEvents: events, signal }));
   checkDefinitions(link, theirs);
   if (timers && link.hasFiredTimers) throw firedTimersError();
+  const undos = new LaterUndos(link, origin);
+  if (link.base > origin) await new SlicedRead(parts, signal).run((pacer) => undos.read(pacer));
 
   const { lineage } = link.parts.log;
   const attempts = attemptsByFork.get(fork) ?? new MergeAttempts(parts, lineage);
@@ -70,7 +74,7 @@ export async function mergeFork(
     changes(tx) {
       checkMergeable(link, attempts);
       if (dryRun) attempts.checkId(id);
-      const warnings = warningsOf(link, origin)
+      const warnings = [...warningsOf(link, origin), ...undos.warnings()]
         .filter(({ kind }) => !ignored.has(kind))
         .map(warningError);
       if (dryRun) tx.violations.push(...warnings);

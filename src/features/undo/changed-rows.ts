@@ -6,6 +6,7 @@ import { invertChange } from '../../projections/tables/diff.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { MergeParts } from '../merge/expired-rows.js';
 import { versionsOf } from '../merge/merge-changes.js';
+import { REPLAYED_SEQUENCE } from '../merge/replay-warnings.js';
 import type { Versions } from '../merge/row-merger.js';
 
 /** @throws `Conflict` unless the rows are as these changes of the batch at `offset` have left them */
@@ -15,8 +16,16 @@ export function refuseChangedRows(
   changes: readonly AnyChange[],
   offset: number,
 ): void {
+  if (offset <= (tx.storedSequences.get(REPLAYED_SEQUENCE) ?? 0)) throw correctedError(offset);
   const changed = versionsOf(parts, tx, changes.map(invertChange)).filter(({ base, ours }) => !equalRows(base, ours));
   if (changed.length > 0) throw changedSinceError(offset, changed);
+}
+
+/** The correction of a batch may have changed rows that the batch itself has not. */
+function correctedError(offset: number): MemoirError {
+  const problem = `batch ${offset} cannot be undone, because a replay that may have corrected it has been merged`;
+  const message = `${problem}. To take back only its own changes, pass \`merge: true\``;
+  return new MemoirError('Conflict', message, { reason: 'RowsChanged', offset, rows: [] });
 }
 
 function changedSinceError(offset: number, changed: readonly Versions[]): MemoirError {

@@ -1,9 +1,11 @@
+import type { Tables } from '../../codecs/definitions/table-types.js';
 import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
 import type { ReplayWarning } from '../../features/merge/merge-types.js';
 import { isFiring } from '../../features/timers/fire-timer.js';
 import { tupleOf, type AnyBatch } from '../../log/batch.js';
 import { show } from '../../platform/errors.js';
 import { lastErasure } from '../../txn/metadata/erases.js';
+import type { ReplayDifference } from '../replay-types.js';
 import type { ReplayTarget } from '../running/replay-target.js';
 
 /** Notes in a fork why it may differ from the store for other reasons than its handlers. */
@@ -27,7 +29,11 @@ export class Warnings {
   }
 
   /** Call it for each batch that has done something else in the fork. */
-  checkDifference(offset: number): void {
+  checkDifference({ offset, command, outcome, conflicts }: ReplayDifference<Tables>): void {
+    if (command === undefined && outcome !== undefined)
+      this.#add('conflict', offset, 'violates a constraint of the fork, so a merge would take all of it back');
+    if (conflicts.length > 0)
+      this.#add('conflict', offset, 'has overwritten values of the replay: pass `resolve` to the replay');
     const erasure = lastErasure(this.#target.link.parent);
     if (offset > erasure) return;
     const problem = `may differ only because batch ${erasure} has erased data from the past`;

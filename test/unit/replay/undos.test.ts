@@ -44,7 +44,7 @@ it('warns of an undo whose compensation or range has got other changes', async (
     const { store } = await withDeposits(10);
     store.undo(target as number, { merge: true, compensate: (tx) => tx.emit('Added', { id: 'a', amount: -10 }) });
     expect((await replayed(store)).report.warnings).toEqual([]);
-    expect((await replayed(store, doubling)).report.warnings).toMatchObject([{ kind: 'undo', offset: 3 }]);
+    expect((await replayed(store, doubling)).report.warnings).toMatchObject([{ kind: 'undo' }, { kind: 'conflict' }]);
   }
 });
 
@@ -54,4 +54,34 @@ it('does not take an erased undo for a removed command', async () => {
   await send('memoir.undo');
   await store.erase({ table: 'accounts', key: 'a' });
   expect((await replayed(store, commands)).report.merged.at(-1)).toMatchObject({ reason: 'builtIn' });
+});
+
+async function correctedCommand() {
+  const rename = command(t.string, (tx, id, info) => {
+    commands.rename.handler(tx, id, info);
+    tx.accounts.insert({ id: 'fee', owner: '', balance: 1 });
+  });
+  const shop = await withDeposits();
+  await shop.send('rename', 'a');
+  const owners = () => Array.from(shop.store.now().accounts.scan(), ({ id, owner }) => `${id}:${owner}`);
+  return { ...shop, owners, ...(await replayed(shop.store, { rename })) };
+}
+
+it('refuses a merge until the replay has caught up with an undo', async () => {
+  const { store, send, onto, owners } = await correctedCommand();
+  await send('memoir.undo');
+  await expect(store.merge(onto)).rejects.toMatchObject({ reason: 'ReplayWarning', offset: 3 });
+  await replay(store, { onto, commands });
+  await store.merge(onto);
+  expect(owners()).toEqual(['a:ada']);
+});
+
+it('refuses to undo half of a corrected command, but undoes the correction', async () => {
+  const { store, send, onto, owners } = await correctedCommand();
+  const { offset } = await store.merge(onto);
+  await send('memoir.undo');
+  expect(() => store.undo(2)).toThrow('may have corrected it');
+  expect(owners()).toEqual(['a:clerk', 'fee:']);
+  store.undo(offset);
+  expect(owners()).toEqual(['a:clerk']);
 });

@@ -39,8 +39,8 @@ describe('an earlier correction', () => {
     using later = await store.fork({ at: 2 });
     expect((await replay(store, { onto: later, commands })).warnings).toEqual([]);
     const { onto } = await replayed(store, doubling);
-    await expect(store.merge(onto, { ignoreWarnings: ['id'] })).rejects.toMatchObject({ ...REFUSED, offset: 2 });
-    await store.merge(onto, { ignoreWarnings: ['correction'] });
+    await expect(store.merge(onto, { ignoreWarnings: ['conflict'] })).rejects.toMatchObject({ ...REFUSED, offset: 2 });
+    await store.merge(onto, { ignoreWarnings: ['correction', 'conflict'] });
     expect(store.now().accounts.get('a')?.balance).toBe(20);
   });
 
@@ -86,5 +86,22 @@ describe('a fired timer with another time', () => {
     const { onto } = await replayed(store, { remind });
     await expect(store.merge(onto, { timers: true })).rejects.toMatchObject({ ...REFUSED, offset: 2 });
     expect((await store.merge(onto)).changes).toEqual([]);
+  });
+});
+
+describe('another batch', () => {
+  it('refuses the merge if it has won a conflict that nobody has decided', async () => {
+    const { store } = await withDeposits(10);
+    store.transact((tx) => tx.accounts.update('a', { balance: 11 }));
+    await expect(store.merge((await replayed(store, doubling)).onto)).rejects.toMatchObject({ ...REFUSED, offset: 3 });
+    expect((await replayed(store, doubling, { resolve: () => 'theirs' })).report.warnings).toEqual([]);
+  });
+
+  it('refuses the merge if it was left out', async () => {
+    const order = command(t.string, (tx, _item, info) => commands.order.handler(tx, 'jam', info));
+    const { store, send } = recordedShop();
+    await send('order', 'tea');
+    store.transact((tx) => tx.orders.insert({ id: 9, item: 'jam', code: '', paid: false }));
+    await expect(store.merge((await replayed(store, { order })).onto)).rejects.toThrow('would take all of it back');
   });
 });
