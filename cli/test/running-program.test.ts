@@ -65,7 +65,7 @@ describe('while the program runs', () => {
     expect(store.now().tasks.get('t1')?.done).toBe(false);
     expect(await memoir('undo', dir, '3')).toMatchObject({ code: 6, err: expect.stringContaining('t1') as string });
     expect(await memoir('undo', dir, '9')).toMatchObject({ code: 2 });
-    expect((await memoir('undo', dir, '2')).err).toMatch(/events cannot be taken back\n$/);
+    expect((await memoir('undo', dir, '2')).err).toMatch(/events cannot be taken back: --keep-events/);
   });
 
   it('commands that write say how to let them, if it takes none', async () => {

@@ -25,7 +25,7 @@ export async function runUndo(terminal: Terminal, data: string, offset: number, 
   const request = requestOf(offset, options);
   const stored = await locate(data, options);
   await stored.inspect();
-  const { preview, ...undone } = await send(stored, request, definitions).catch(explainConflicts);
+  const { preview, ...undone } = await send(stored, request, definitions).catch(explainRefusal);
   if (preview !== undefined) {
     await printPreview(terminal, preview, json);
     if (preview.conflicts.length + preview.violations.length === 0) return;
@@ -66,8 +66,11 @@ async function send(stored: StoredLog, request: ControlRequest, module: string |
   }
 }
 
-function explainConflicts(error: unknown): never {
-  if (!isMemoirError(error) || error.code !== 'Conflict') throw error;
+function explainRefusal(error: unknown): never {
+  if (!isMemoirError(error)) throw error;
+  if (error.code === 'OptionInvalid' && error.message.includes('`compensate`'))
+    throw new Failure(EXIT.usage, error.message.replace(/pass `compensate`.*/, '--keep-events undoes only the rows'));
+  if (error.code !== 'Conflict') throw error;
   const message = error.message
     .replace('`resolve`', '--resolve')
     .replace('`dryRun`', '--dry-run')

@@ -1,3 +1,4 @@
+import { equalRows } from '../../codecs/values/unknown-fields.js';
 import type { AnyChange } from '../../log/batch.js';
 import { rowId } from '../../log/streams/net-changes.js';
 import { getOrInsert } from '../../platform/maps.js';
@@ -57,6 +58,7 @@ export function planMerge(
     const merger = new RowMerger(tx, resolve, found);
     let row = presumesExpiry || !mayLive(steps, tx.at) ? ours : table.rowByKey(key);
     for (const step of steps) row = merger.merge({ ...step, ours: row });
+    if (!presumesExpiry && equalRows(row, table.rowByKey(key))) continue;
     if (!merger.hasOpenConflict) writes.push({ table, key, row, hasExpiredWithOthers });
   }
   return { ...found, writes };

@@ -12,6 +12,8 @@ import type { FullParts } from '../full-parts.js';
 import { WritableStore, type WritableStoreParts } from '../writable-store.js';
 import { saveFork } from './save-fork.js';
 
+type Reader = WritableStore<Tables, Events, false>;
+
 /** A store in memory that goes on from a state of another one. */
 export class ForkStore extends WritableStore<Tables, Events, false> {
   readonly origin: Position;
@@ -68,6 +70,31 @@ export class ForkStore extends WritableStore<Tables, Events, false> {
   override stateHash(point?: number | Position): string {
     this.#checkOpen();
     return super.stateHash(point);
+  }
+
+  override batch(...given: Parameters<Reader['batch']>) {
+    this.#checkOpen();
+    return super.batch(...given);
+  }
+
+  override history<R>(...given: Parameters<Reader['history']>) {
+    this.#checkOpen();
+    return super.history<R>(...given);
+  }
+
+  override stream(name: string) {
+    this.#checkOpen();
+    return super.stream(name);
+  }
+
+  override async historyAsync<R>(...given: Parameters<Reader['historyAsync']>) {
+    this.#checkOpen();
+    return super.historyAsync<R>(...given);
+  }
+
+  override async streamAsync(...given: Parameters<Reader['streamAsync']>) {
+    this.#checkOpen();
+    return super.streamAsync(...given);
   }
 
   override erase(): Promise<never> {

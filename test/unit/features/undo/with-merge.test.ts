@@ -67,6 +67,11 @@ describe('undo with merge', () => {
     expect(store.undo(2).changes).toHaveLength(1);
   });
 
+  it('does not write a row that stays as it is', () => {
+    const { store } = edited(['ada', { high: 20 }], ['bob', { high: 30 }]);
+    expect(store.undo(2, { merge, resolve: () => 'ours' }).changes).toEqual([]);
+  });
+
   it('has a conflict if the merged row breaks a refinement', () => {
     const { store, row } = edited(['ada', { high: 20 }], ['bob', { low: 15 }]);
     expect(store.undo(2, { merge, dryRun: true }).conflicts).toMatchObject([{ kind: 'invalid' }]);

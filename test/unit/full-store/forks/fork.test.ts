@@ -95,10 +95,13 @@ it.each<[string, (store: Parent) => unknown]>([
   await end(store);
   expect(() => fork.transact(pay('ada', 1))).toThrow(`because its parent ${cause}`);
   for (const closed of [fork, child]) {
+    for (const read of [() => closed.batch(1), () => closed.history('accounts', 'ada'), () => closed.stream('a')])
+      expect(read).toThrow('the fork is closed');
+    await expect(closed.historyAsync('accounts', 'ada')).rejects.toMatchObject({ code: 'StoreClosed' });
+    await expect(closed.streamAsync('a')).rejects.toMatchObject({ code: 'StoreClosed' });
     expect(() => closed.now().accounts.get('ada')).toThrow('the fork is closed');
     expect(() => closed.snapshot()).toThrow('the fork is closed');
-    for (const offset of [1, 4])
-      expect(() => closed.batch(offset)).toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
+    expect([closed.retainedFrom, closed.lastBatch()]).toEqual([closed.head + 1, undefined]);
   }
 });
 
