@@ -1,5 +1,5 @@
 import { timeOfHead } from 'memoir/internal';
-import { fileLog, type RestoredLog } from 'memoir/log/file';
+import { fileLog, type RestoreBackupOptions, type RestoredLog } from 'memoir/log/file';
 
 import { OWN_LIBRARY } from '../data/definitions.js';
 import { Folder, isBeingReplaced } from '../data/folder.js';
@@ -18,6 +18,7 @@ import { runUpdate, type UpdateOptions } from './update-backup.js';
 interface Options extends DataOptions {
   readonly json?: boolean;
   readonly at?: string;
+  readonly laterReleases?: 'keep' | 'forget';
 }
 
 type OnRead = (bytes: number) => void;
@@ -30,15 +31,16 @@ export function runBackup(terminal: Terminal, from: string, to: string, options:
 
 export async function runRestore(terminal: Terminal, from: string, to: string, options: Options): Promise<void> {
   if (isPostgresUrl(to)) return copyToPostgres(terminal, from, to, options);
-  const at = momentOf(options);
-  if (at !== undefined && isPostgresUrl(from))
+  const moment = momentOf(options);
+  if (moment.at !== undefined && isPostgresUrl(from))
     throw new Failure(EXIT.usage, '--at needs a folder: back the log up to one, and restore it from there');
-  return copyToFolder(terminal, from, to, options, (onRead) => fileLog({ dir: to, onRead }).restore(from, { at }));
+  return copyToFolder(terminal, from, to, options, (onRead) => fileLog({ dir: to, onRead }).restore(from, moment));
 }
 
-function momentOf({ at }: Options): number | Date | undefined {
-  if (at === undefined) return undefined;
-  return /^\d+$/.test(at) ? Number(at) : new Date(parseTime(at));
+function momentOf({ at, laterReleases }: Options): RestoreBackupOptions {
+  if (at !== undefined) return { at: /^\d+$/.test(at) ? Number(at) : new Date(parseTime(at)), laterReleases };
+  if (laterReleases !== undefined) throw new Failure(EXIT.usage, '--later-releases needs --at');
+  return {};
 }
 
 async function copyToFolder(
@@ -58,12 +60,12 @@ async function copyToFolder(
 }
 
 async function copyToPostgres(terminal: Terminal, from: string, url: string, options: Options): Promise<void> {
-  const at = momentOf(options);
+  const moment = momentOf(options);
   if (isPostgresUrl(from))
     throw new Failure(EXIT.usage, 'one side must be a folder: back the log up to a folder, and restore it from there');
   const source = folderAt(from);
   const target = await PostgresLog.find(url, options);
-  const staleProjections = await copy(terminal, source, target, (onRead) => target.restore(from, onRead, at));
+  const staleProjections = await copy(terminal, source, target, (onRead) => target.restore(from, onRead, moment));
   const summary = await target.inspect();
   const { lineage, floor, head, snapshots } = summary;
   const bytes = await target.existing.size();
@@ -74,7 +76,7 @@ async function copyToPostgres(terminal: Terminal, from: string, url: string, opt
     head,
     snapshots,
     bytes,
-    ...(at !== undefined && { staleProjections }),
+    ...(moment.at !== undefined && { staleProjections }),
   };
   await printCopy(terminal, target, report, bytes, options);
   warnOfStale(terminal, staleProjections);

@@ -1,5 +1,6 @@
 import { askProgram, type ControlAnswer, type ControlRequest } from 'memoir/control';
 import type { BlocksSummary, FoundLogs, LogMaintenance, SharedLogWriter } from 'memoir/internal/postgres';
+import type { RestoreBackupOptions } from 'memoir/log/file';
 import type { SharedLogOptions, SharedLogPlan } from 'memoir/log/postgres';
 
 import { isBefore04, OWN_LIBRARY, type Library, type Program } from '../data/definitions.js';
@@ -72,8 +73,12 @@ export class PostgresLog implements StoredLog {
   }
 
   /** Creates the log from a folder. Returns the projections that have to be rebuilt. */
-  async restore(dir: string, onRead: (bytes: number) => void, at?: number | Date): Promise<readonly string[]> {
-    const staleProjections = await this.#maintenance.restore(dir, onRead, at);
+  async restore(
+    dir: string,
+    onRead: (bytes: number) => void,
+    moment: RestoreBackupOptions,
+  ): Promise<readonly string[]> {
+    const staleProjections = await this.#maintenance.restore(dir, onRead, moment);
     this.#exists = true;
     return staleProjections;
   }

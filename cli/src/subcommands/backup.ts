@@ -1,4 +1,4 @@
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
 import { examples, jsonOption } from '../options/command-options.js';
@@ -31,6 +31,12 @@ export function restoreCommand(terminal: Terminal): Command {
     .argument('<backup>', 'the folder that "memoir backup" made, or any data folder')
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .option('--at <offset|time>', 'only the history up to this batch, or this time')
+    .addOption(
+      new Option('--later-releases <choice>', 'with --at: keep them for the newest program, or forget them').choices([
+        'keep',
+        'forget',
+      ]),
+    )
     .addOption(jsonOption())
     .addHelpText(
       'after',

@@ -116,7 +116,7 @@ export interface FileLogPlan extends LogPlan {
   updateBackup(to: string, options?: UpdateBackupOptions): Promise<BackupUpdate>;
   /**
    * Copies a backup, or its history up to a moment, to the folder of this log, which must be empty.
-   * @throws `LogNotEmpty`, `Damaged`, `OffsetInvalid`, `OffsetCompacted`, `OffsetInFuture`
+   * @throws `LogNotEmpty`, `Damaged`, `OffsetInvalid`, `OffsetCompacted`, `OffsetInFuture`, `OptionInvalid`
    */
   restore(from: string, options?: RestoreBackupOptions): Promise<RestoredLog>;
 }

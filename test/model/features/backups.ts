@@ -55,7 +55,7 @@ export const backups = feature({
     async function restore({ dir: from, head, oldest }: Backup, back: number): Promise<void> {
       const at = Math.max(head - back, oldest);
       const dir = world.newDir();
-      const restored = await logIn(dir).restore(from, { at });
+      const restored = await logIn(dir).restore(from, { at, laterReleases: 'forget' });
       expectMatch('the head of a restored backup', restored.head, at);
       expectNotInFiles(world, dir);
       await checkRestored(restored);

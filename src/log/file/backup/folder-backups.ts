@@ -5,6 +5,7 @@ import type { LogReport } from '../repair/verify.js';
 import { copyLog } from './copy-log.js';
 import { checkOutside } from './folders.js';
 import { withFrozenFolder } from './frozen-folder.js';
+import { checkLaterReleases } from './later-releases.js';
 import { logUntil } from './moment.js';
 import { updateBackup, type BackupUpdate } from './update-backup.js';
 import { writeFolder } from './write-folder.js';
@@ -13,6 +14,11 @@ import { writeFolder } from './write-folder.js';
 export interface RestoreBackupOptions {
   /** The offset of the last batch to restore, or a time. Default: all batches. */
   readonly at?: number | Date | undefined;
+  /**
+   * Required if the backup knows releases after `at`: `'keep'` to go on with the newest program, or `'forget'` to go
+   * back to the program of that moment.
+   */
+  readonly laterReleases?: 'keep' | 'forget' | undefined;
 }
 
 /** The state of a restored folder. */
@@ -32,13 +38,14 @@ export async function restoreFolder(
   from: string,
   options: RestoreBackupOptions,
 ): Promise<RestoredLog> {
-  checkOptions('restore', options, ['at']);
+  checkOptions('restore', options, ['at', 'laterReleases']);
   const { host, dir } = settings;
-  const { at } = options;
+  const { at, laterReleases } = options;
+  checkLaterReleases(laterReleases, at);
   if (at === undefined) return copyLog(settings, from, dir, 'restore');
   checkOutside(dir, from);
   return withFrozenFolder(host, from, async (source) => {
-    const past = await logUntil(source, at);
+    const past = await logUntil(source, at, laterReleases);
     return { ...(await writeFolder(settings, past, dir, 'restore')), staleProjections: past.staleProjections };
   }).catch((error: unknown) => {
     throw toMemoirError(error, `cannot copy the log in ${from} to ${dir}`);

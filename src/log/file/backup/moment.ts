@@ -3,6 +3,7 @@ import type { ReadableLog } from '../../byte-log.js';
 import { offsetAtTime, sequencesOf } from '../../format/stored-entries.js';
 import { inFutureError } from '../../position.js';
 import type { FrozenLog } from './copy-contents.js';
+import { schemaToKeep } from './later-releases.js';
 import { missingStateError, usableSnapshots } from './verify-contents.js';
 
 /** The past of a log, as if nothing had followed. */
@@ -14,14 +15,19 @@ export interface LogUntil extends FrozenLog {
 /** The sequence with the first offset of such states, and the projection. Its value is the last offset. */
 const INCOMPLETE = /^memoir\.incomplete\.(\d+)\.(.+)$/s;
 
-/** @throws (rejects) `OffsetInvalid`, `OffsetCompacted`, `OffsetInFuture`, `Damaged` */
-export async function logUntil({ log, positions }: FrozenLog, at: number | Date): Promise<LogUntil> {
+/** @throws (rejects) `OffsetInvalid`, `OffsetCompacted`, `OffsetInFuture`, `OptionInvalid`, `Damaged` */
+export async function logUntil(
+  { log, positions }: FrozenLog,
+  at: number | Date,
+  laterReleases?: 'keep' | 'forget',
+): Promise<LogUntil> {
   const { lineage, floor, erasure } = log;
   const usable = await usableSnapshots(log);
   const oldest = floor === 1 ? 0 : usable[0];
   if (oldest === undefined) throw missingStateError(log);
   const head = await offsetOfMoment(log, at, oldest);
-  // A later release may have saved the snapshot at the head. For the same reason, there is no `newestSchema`.
+  const kept = await schemaToKeep(log, head, laterReleases);
+  // A later release may have saved the snapshot at the head.
   const snapshots = usable.filter((offset) => offset < head || offset === oldest).reverse();
   return {
     log: {
@@ -30,6 +36,7 @@ export async function logUntil({ log, positions }: FrozenLog, at: number | Date)
       head,
       erasure,
       read: (from, to = head) => log.read(from, Math.min(to, head)),
+      ...(kept !== undefined && { newestSchema: () => Promise.resolve(kept) }),
       shelf: { list: () => Promise.resolve(snapshots), open: (offset) => log.shelf.open(offset) },
     },
     positions,

@@ -11,6 +11,7 @@ import { BlockLog } from '../../blocks/block-log.js';
 import { readBlock } from '../../blocks/block-chain.js';
 import { ANY_PROCESS } from '../../blocks/block.js';
 import type { ByteLog } from '../../byte-log.js';
+import type { RestoreBackupOptions } from '../../file/backup/folder-backups.js';
 import { withFrozenFolder } from '../../file/backup/frozen-folder.js';
 import { logUntil } from '../../file/backup/moment.js';
 import { updateBackup, type BackupUpdate } from '../../file/backup/update-backup.js';
@@ -99,7 +100,11 @@ export class LogMaintenance {
    * @returns the projections that lack rows because of an erasure after that moment
    * @throws (rejects) `LogNotEmpty`, `Damaged`, `LogRefused`, `OutcomeUnknown`, `OffsetCompacted`, `OffsetInFuture`
    */
-  async restore(dir: string, onRead: OnRead, at?: number | Date): Promise<readonly string[]> {
+  async restore(
+    dir: string,
+    onRead: OnRead,
+    { at, laterReleases }: RestoreBackupOptions = {},
+  ): Promise<readonly string[]> {
     const place = placeOf(this.address);
     // Opening creates the tables.
     await (await PostgresBlockStore.open(this.address)).close();
@@ -112,7 +117,7 @@ export class LogMaintenance {
         throw new MemoirError('LogNotEmpty', `the log ${place.name} exists: ${advice}`);
       }
       return withFrozenFolder(nodeHost(), dir, async (from) => {
-        const past = at === undefined ? undefined : await logUntil(from, at);
+        const past = at === undefined ? undefined : await logUntil(from, at, laterReleases);
         await fill(store, past ?? { ...from, movesConsumers: true }, onRead);
         await query('commit');
         return past?.staleProjections ?? [];

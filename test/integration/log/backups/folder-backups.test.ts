@@ -232,7 +232,7 @@ describe('a restore', () => {
     await expect(store.effects.idle()).rejects.toMatchObject(changed);
   });
 
-  it('knows nothing of a release that followed the moment', async () => {
+  it('can forget a release that followed the moment', async () => {
     await addTo(data, 2);
     await update();
     const next = await openStore({ tables: { teams: people }, drop: ['people'], log: logIn(data) });
@@ -240,7 +240,8 @@ describe('a restore', () => {
     await next.close();
     await update();
     expect(textIn(backup)).toContain('teams');
-    await restore(2);
+    await expect(restore(2)).rejects.toMatchObject({ code: 'OptionInvalid' });
+    await logIn(restored).restore(backup, { at: 2, laterReleases: 'forget' });
     expect(textIn(restored)).not.toContain('teams');
     expect(await idsIn(logIn(restored))).toEqual([1, 2]);
   });

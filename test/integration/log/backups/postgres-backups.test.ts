@@ -1,12 +1,14 @@
 import { join } from 'node:path';
 
+import { openStore } from 'memoir';
+import { fileLog } from 'memoir/log/file';
 import { postgresLog } from 'memoir/log/postgres';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { memoir, scratch } from '../../../../cli/test/support/memoir.js';
 import { run } from '../../../../cli/src/run.js';
 import { PostgresServer } from '../../../support/databases/postgres-server.js';
-import { idsIn, openPeople, textIn } from '../../../support/logs/backups.js';
+import { idsIn, openPeople, people, textIn } from '../../../support/logs/backups.js';
 
 it('keeps a backup of PostgreSQL up to date through a restart and an erasure, and restores a moment', async () => {
   const server = await PostgresServer.start();
@@ -48,4 +50,12 @@ it('keeps a backup of PostgreSQL up to date through a restart and an erasure, an
   expect([restored.code, await idsIn(logOf('past'))]).toEqual([0, [2]]);
   const { code, err } = await memoir('backup', server.url, backup, '--log', 'past', '--every', '1');
   expect([code, err]).toEqual([2, expect.stringContaining('the source is another log')]);
+
+  await (await openStore({ tables: { teams: people }, drop: ['people'], log: fileLog({ dir: backup }) })).close();
+  for (const [choice, ids] of Object.entries({ keep: [], forget: [2] })) {
+    const args = ['restore', backup, server.url, '--log', choice, '--at', '2'];
+    expect(await memoir(...args)).toMatchObject({ code: 2 });
+    expect(await memoir(...args, '--later-releases', choice)).toMatchObject({ code: 0 });
+    expect(await idsIn(logOf(choice))).toEqual(ids);
+  }
 }, 60_000);

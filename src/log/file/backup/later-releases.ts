@@ -1,0 +1,67 @@
+import { avro } from '../../../codecs/avro/avro-codec.js';
+import { json } from '../../../codecs/json/json-codec.js';
+import type { StoreSchema } from '../../../codecs/schema/store-schema.js';
+import { MemoirError, show } from '../../../platform/errors.js';
+import type { ReadableLog, WrittenSchema } from '../../byte-log.js';
+import { schemaInNotes } from '../../format/schema-notes.js';
+import { readSnapshotHeader } from '../../format/snapshot-decoder.js';
+import { sequencesOf } from '../../format/stored-entries.js';
+import { readIntactSnapshot } from './verify-contents.js';
+
+/** The sequence that each batch of an upgrade sets. */
+const UPGRADE = /^memoir\.upgrade\.(.+)$/s;
+
+/**
+ * The schema that tells a log which ends at an offset of the later releases; undefined if it is to know none. Either
+ * answer gives some program wrong values, so there is no default.
+ *
+ * @throws (rejects) `OptionInvalid`, `Damaged`
+ */
+export async function schemaToKeep(
+  log: ReadableLog,
+  offset: number,
+  choice: 'keep' | 'forget' | undefined,
+): Promise<WrittenSchema | undefined> {
+  if (choice === 'forget' || offset === 0) return undefined;
+  const newest = await log.newestSchema?.();
+  if (newest === undefined) return undefined;
+  if (releaseCount(schemaInNotes(newest.notes)) <= releaseCount(await schemaAt(log, offset))) return undefined;
+  await refuseLaterUpgrade(log, offset);
+  if (choice === 'keep') return newest;
+  const message =
+    `the backup knows releases after offset ${offset}: set laterReleases (--later-releases) to "keep" to go on with ` +
+    'the newest program, with their renames and drops, or to "forget" to go back to the program of that moment';
+  throw new MemoirError('OptionInvalid', message, { offset });
+}
+
+/** @throws `OptionInvalid` */
+export function checkLaterReleases(choice: unknown, at: unknown): void {
+  if (choice === undefined) return;
+  if (choice !== 'keep' && choice !== 'forget')
+    throw new MemoirError('OptionInvalid', `laterReleases must be "keep" or "forget", got ${show(choice)}`);
+  if (at === undefined) throw new MemoirError('OptionInvalid', 'laterReleases needs the option at');
+}
+
+function releaseCount({ record }: StoreSchema): number {
+  return record?.history.releases.length ?? 1;
+}
+
+async function schemaAt(log: ReadableLog, offset: number): Promise<StoreSchema> {
+  if (offset >= log.floor) for await (const { schema } of log.read(offset, offset)) return schemaInNotes(schema.notes);
+  return readSnapshotHeader(await readIntactSnapshot(log, offset), [avro, json]).schema;
+}
+
+/** It has to run again, and would not find what its own release or a later one has dropped. */
+async function refuseLaterUpgrade(log: ReadableLog, offset: number): Promise<void> {
+  for await (const entry of log.read(offset + 1)) {
+    for (const [sequence] of sequencesOf(entry)) {
+      const [, name] = UPGRADE.exec(sequence) ?? [];
+      if (name === undefined) continue;
+      const message =
+        `the releases after offset ${offset} cannot be kept, since the upgrade ${show(name)} has to run again: set ` +
+        'laterReleases (--later-releases) to "forget". Then use the program of that moment, or open the log with ' +
+        'each later release in turn';
+      throw new MemoirError('OptionInvalid', message, { offset });
+    }
+  }
+}
