@@ -5,9 +5,9 @@ import { build, rotated, run } from '../harness/launch.js';
 import { report } from './report.js';
 
 const USAGE = `npm run bench:replay -- [options]
-  --commands 100000    commands per case
-  --rows 500000        rows of the store that is forked
-  --rounds 7           rounds per case
+  --commands 50000     commands per case
+  --rows 300000        rows of the store that is forked
+  --rounds 6           rounds per case
   --smoke              small sizes: only checks that everything runs`;
 
 const text = { type: 'string' } as const;
@@ -17,12 +17,12 @@ if (values.help) {
   console.log(USAGE);
 } else {
   const { smoke } = values;
-  const base = { rounds: Number(values.rounds ?? (smoke ? 1 : 7)), heap: 4096 };
-  const commands = Number(values.commands ?? (smoke ? 400 : 100_000));
+  const base = { rounds: Number(values.rounds ?? (smoke ? 1 : 6)), heap: 4096 };
+  const commands = Number(values.commands ?? (smoke ? 400 : 50_000));
   const served = [1, 40].flatMap((perRequest) =>
     [false, true].map((record) => ({ ...base, part: 'commands', rows: 10_000, commands, perRequest, record })),
   );
-  const fork = { ...base, part: 'fork', rows: Number(values.rows ?? (smoke ? 1000 : 500_000)) };
+  const fork = { ...base, part: 'fork', rows: Number(values.rows ?? (smoke ? 1000 : 300_000)) };
   build();
   print(run('replay', [...served, fork], smoke, { inTurn: rotated }), report);
 }
