@@ -97,6 +97,7 @@ export class ReplayRun {
     }
     this.#streams.trim();
     if ('reason' in result) return yield* this.#merge(original, result);
+    if (result.outcome.status === 'accepted') this.#warnings.checkIds(original);
     this.#tally.addReplayed(found.name);
     return this.#compare(original, result, found);
   }

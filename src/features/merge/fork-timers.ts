@@ -10,7 +10,7 @@ import { changedFields, withFields } from './merge-fields.js';
 const LOCAL_FIELDS = ['offset', 'serial'];
 
 /** The key of a timer that was set without one. Both sides count the same numbers. */
-const GENERATED_KEY = /^memoir\.\d+\+*$/;
+export const GENERATED_KEY = /^memoir\.\d+\+*$/;
 
 /** The fork's changes of timers, as if this transaction set the timers, in their order. */
 export function renumberTimers(tx: OpenTransaction, changes: readonly TheirChange[]): readonly TheirChange[] {

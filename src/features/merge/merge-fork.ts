@@ -66,7 +66,7 @@ export async function mergeFork(
   attemptsByFork.set(fork, attempts);
   const { id = attempts.newId() } = options;
   const { changes, finish } = writesOf(theirs, timers);
-  const replayed = link.base > origin ? link.base : 0;
+  const replayed = link.base > origin && theirs.changes.length + theirs.events.length > 0 ? link.base : 0;
   const merge: Merge = {
     refusal: 'the fork cannot be merged',
     resolve,

@@ -56,7 +56,7 @@ export interface MergePreview<S extends Tables, E extends Events = NoEvents> {
 
 /** A reason why a fork may differ from its parent after a replay, other than its handlers. It refuses a merge. */
 export interface ReplayWarning {
-  readonly kind: 'conflict' | 'erasure' | 'correction' | 'id' | 'timer' | 'undo';
+  readonly kind: 'conflict' | 'erasure' | 'correction' | 'id' | 'idCount' | 'timer' | 'undo';
   /** The first batch of the parent to which it applies; for a `correction`, the last one that was replayed. */
   readonly offset: number;
   readonly message: string;

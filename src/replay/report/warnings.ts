@@ -1,5 +1,7 @@
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { equalPlain } from '../../codecs/values/equality.js';
+import { GENERATED_KEY } from '../../features/merge/fork-timers.js';
 import type { ReplayWarning } from '../../features/merge/merge-types.js';
 import { isFiring } from '../../features/timers/fire-timer.js';
 import { tupleOf, type AnyBatch } from '../../log/batch.js';
@@ -25,7 +27,11 @@ export class Warnings {
       this.#add('id', offset, `${problem}: replay on a new fork, with the option idGap`);
     }
     if (this.#firesMovedTimer(batch))
-      this.#add('timer', offset, 'has fired a timer that has another time in the fork: if merged, it fires again');
+      this.#add(
+        'timer',
+        offset,
+        'has fired a timer that differs in the fork: if merged, it may fire again, or too early',
+      );
   }
 
   /** Call it for each batch that has done something else in the fork. */
@@ -40,6 +46,14 @@ export class Warnings {
     this.#add('erasure', offset, `${problem}: exclude the commands that also differ with their old handlers`);
   }
 
+  /** Call it after the command of a batch was accepted again. */
+  checkIds(batch: AnyBatch): void {
+    const sequence = this.#target.numbers.drawnOtherwise(batch);
+    if (sequence === undefined) return;
+    const problem = `now draws more or fewer ids of ${show(sequence)}`;
+    this.#add('idCount', batch.offset, `${problem}: check that the ids which later commands use name the same rows`);
+  }
+
   addUndo(offset: number): void {
     this.#add(
       'undo',
@@ -52,7 +66,9 @@ export class Warnings {
     const fired = batch.changes.find((change) => isFiring(batch, change));
     if (fired === undefined) return false;
     const timer = this.#target.parts.engine.tables.get(TIMERS_TABLE)?.rowByKey(tupleOf(fired.key));
-    return timer !== undefined && timer['at'] !== fired.before!['at'];
+    // The keys of unnamed timers shift if a command sets fewer of them.
+    if (timer === undefined) return GENERATED_KEY.test(String(fired.key));
+    return ['at', 'repeat'].some((field) => !equalPlain(timer[field], fired.before![field]));
   }
 
   #add(kind: ReplayWarning['kind'], offset: number, text: string): void {

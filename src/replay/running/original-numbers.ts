@@ -22,6 +22,8 @@ export class OriginalNumbers {
   readonly #detours = new Map<string, Detour>();
   /** The sequences of the store after the last replayed batch. */
   readonly #replayed: Map<string, number>;
+  /** What the latest run has drawn. */
+  readonly #drawn = new Map<string, { original: number; highest: number }>();
   readonly #newest: () => ReadonlyMap<string, number>;
 
   /** @param newest returns the sequences at the head of the store */
@@ -42,11 +44,11 @@ export class OriginalNumbers {
 
   /** Returns a function that draws the next number of a sequence, for one run of the command of a batch. */
   drawer(tx: OpenTransaction, { sequences = {} }: AnyBatch): (name: string, atLeast?: number) => number {
-    const drawn = new Map<string, { original: number; highest: number }>();
+    this.#drawn.clear();
     return (name, atLeast = 1) => {
       const stored = tx.storedSequences.get(name) ?? 0;
       const detour = this.#detours.get(name);
-      const last = getOrInsert(drawn, name, () => ({ original: detour?.original ?? stored, highest: stored }));
+      const last = getOrInsert(this.#drawn, name, () => ({ original: detour?.original ?? stored, highest: stored }));
       last.original = Math.max(last.original + 1, atLeast);
       let next = last.original;
       if (next > Number(getOwn(sequences, name) ?? 0) || detour?.spares.has(next) === true) {
@@ -57,6 +59,13 @@ export class OriginalNumbers {
       tx.recordSequence(name, last.highest);
       return next;
     };
+  }
+
+  /** A sequence of `nextId` from which a batch and its latest run have both drawn, but not as many numbers. */
+  drawnOtherwise({ sequences = {} }: AnyBatch): string | undefined {
+    for (const [name, { original }] of this.#drawn)
+      if (!name.startsWith(RESERVED_PREFIX) && (getOwn(sequences, name) ?? original) !== original) return name;
+    return undefined;
   }
 
   /** To be called when the fork has the batch that stands for this one. */

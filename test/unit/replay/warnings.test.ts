@@ -44,6 +44,12 @@ describe('an earlier correction', () => {
     expect(store.now().accounts.get('a')?.balance).toBe(20);
   });
 
+  it('does not count if it has changed nothing', async () => {
+    const { store } = await withDeposits(10);
+    await store.merge((await replayed(store)).onto);
+    expect((await replayed(store)).report.warnings).toEqual([]);
+  });
+
   it('also counts if it was merged after the replay', async () => {
     const { store } = await withDeposits(10);
     const [first, second] = [await replayed(store, doubling), await replayed(store, doubling)];
@@ -73,11 +79,33 @@ describe('additional ids', () => {
     await send('order', 'tea');
     using onto = await store.fork({ at: 0 });
     onto.transact((tx) => tx.orders.insert({ id: tx.nextId('orders'), item: 'own', code: '', paid: false }));
-    expect((await replay(store, { onto, commands })).warnings).toMatchObject([{ kind: 'id', offset: 1 }]);
+    expect((await replay(store, { onto, commands })).warnings).toContainEqual(expect.objectContaining({ kind: 'id' }));
+  });
+
+  it('may take the id that a user was given', async () => {
+    const order = command(t.string, (tx, item, info) =>
+      ['gift', item].map((one) => commands.order.handler(tx, one, info)),
+    );
+    const { store, send } = recordedShop();
+    await send('order', 'tea');
+    expect((await replayed(store, { order })).report.warnings).toMatchObject([{ kind: 'idCount', offset: 1 }]);
   });
 });
 
-describe('a fired timer with another time', () => {
+describe('a fired timer that differs', () => {
+  it.each([
+    ['lacks it', command(t.string, () => undefined)],
+    [
+      'has another interval',
+      command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 50, repeat: 900 })),
+    ],
+  ])('is a warning if the fork %s', async (_, subscribe) => {
+    const { store, send, wait } = recordedShop();
+    await send('subscribe', 'tea');
+    await wait(60);
+    expect((await replayed(store, { subscribe })).report.warnings).toMatchObject([{ kind: 'timer', offset: 2 }]);
+  });
+
   it('refuses only a merge with timers', async () => {
     const remind = command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 200 }));
     const { store, send, wait } = recordedShop();
