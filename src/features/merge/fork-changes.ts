@@ -47,7 +47,8 @@ export async function readFork(link: ForkLink, { origin, withEvents, signal }: R
     : [];
   let changes: readonly AnyChange[];
   if (link.base === origin && retained.memory.floor <= origin + 1) {
-    changes = await read.run((pacer) => diff(retained.reader(pacer), origin, head));
+    // The upgrades that a fork begins with belong to its base.
+    changes = await read.run((pacer) => diff(retained.reader(pacer), link.headAtBase, head));
   } else {
     const base = await link.parentAt(link.base, signal).catch(explainCompacted(baseGone(link.base)));
     changes = await read.run((pacer) => compareStates(base.parts.engine, engine, pacer)).finally(() => base.close());

@@ -26,6 +26,7 @@ import { forkSettings, type GivenOptions } from './fork-settings.js';
 import { ForkStore } from './fork-store.js';
 import { ForkWriter } from './fork-writer.js';
 import { ParentArchive } from './parent-archive.js';
+import { checkRepeatedUpgrades } from './repeated-upgrades.js';
 import { wholeStateAt } from './whole-state.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { refuseOutdated } from '../../features/derived-tables/build/projection-versions.js';
@@ -102,7 +103,9 @@ function* loadOrigin(parent: FullParts, { at = parent.log.head, settings, isConv
   const head = at instanceof Date ? yield* offsetAt(parent, at, pacer) : offsetOf(parent.retained, at);
   const whole = yield* wholeStateAt(parent, head, pacer);
   try {
-    if (!isConverted && missingUpgrades(settings.upgrades, { ...whole, head }).length === 0)
+    const missing = missingUpgrades(settings.upgrades, { ...whole, head });
+    checkRepeatedUpgrades(parent, missing);
+    if (!isConverted && missing.length === 0)
       return { state: yield* sharedState(whole, settings, pacer), image: undefined };
     const image = yield* encodedState(parent, whole);
     return { state: yield* convertedState(image, settings), image };

@@ -27,8 +27,9 @@ export async function logUntil(
   if (oldest === undefined) throw missingStateError(log);
   const head = await offsetOfMoment(log, at, oldest);
   const kept = await schemaToKeep(log, head, laterReleases);
-  // A later release may have saved the snapshot at the head.
-  const snapshots = usable.filter((offset) => offset < head || offset === oldest).reverse();
+  // A later release may have saved the snapshot at the head, and built those at older offsets.
+  const end = laterReleases === 'forget' ? oldest : head;
+  const snapshots = usable.filter((offset) => offset < end || offset === oldest).reverse();
   return {
     log: {
       lineage,

@@ -52,6 +52,8 @@ it.each([
   expect(await rowIn('kept', later[1]!)).toEqual(row);
   await restore('past', { at: 1, laterReleases: 'forget' });
   expect(await rowIn('past', first)).toEqual(original);
+  const { files } = await restore('second', { at: 2, laterReleases: 'forget' });
+  expect(files.filter(({ kind }) => kind === 'snapshot')).toEqual([]);
   for (const at of [0, 3]) expect(await restore(`at-${at}`, { at })).toMatchObject({ head: at });
 });
 
@@ -86,6 +88,20 @@ it('does not keep the drop of what an upgrade has to read again', async () => {
   await restore('past', { at: 1, laterReleases: 'forget' });
   await restore('kept', { at: 2, laterReleases: 'keep' });
   for (const name of ['past', 'kept']) expect(await rowIn(name, moved)).toEqual({ id: 1, cost: 5 });
+  await using store = await openStore({ ...moved, log: logIn('data') });
+  await expect(store.fork({ at: 1 })).rejects.toThrow('data of items that it reads are dropped');
+  expect((await store.fork({ at: 2 })).now().items.get(1)).toEqual({ id: 1, cost: 5 });
+});
+
+it('does not merge an upgrade that a fork of the past has run again', async () => {
+  const { tables } = first;
+  const seed = upgrade({ name: 'seed', from: tables, to: tables, run: (_old, tx) => void tx.items.put({ id: 9 }) });
+  const seeded = { tables, upgrades: [seed] };
+  await deploy([seeded]);
+  await using store = await openStore({ ...seeded, log: logIn('data') });
+  const fork = await store.fork({ at: 1 });
+  fork.transact((tx) => tx.items.insert({ id: 5 }));
+  expect((await store.merge(fork)).changes).toMatchObject([{ key: 5 }]);
 });
 
 it('refuses an unknown choice, and one without a moment', async () => {

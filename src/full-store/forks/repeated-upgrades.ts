@@ -1,0 +1,29 @@
+import { hasName, type Identity } from '../../codecs/schema-history/schema-history.js';
+import type { Shape } from '../../codecs/shapes/shape.js';
+import type { UpgradeDefinition } from '../../features/upgrades/upgrade.js';
+import { MemoirError } from '../../platform/errors.js';
+import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
+import type { FullParts } from '../full-parts.js';
+
+/**
+ * A fork from before an upgrade of its parent runs that again, on rows that lack what the parent has dropped since.
+ *
+ * @throws `SchemaIncompatible` if one of these upgrades reads such data
+ */
+export function checkRepeatedUpgrades({ settings, metadata }: FullParts, missing: readonly UpgradeDefinition[]): void {
+  for (const { name, from } of missing) {
+    if (metadata.sequences.get(upgradeSequence(name)) !== UPGRADED) continue;
+    const recorded = settings.releases?.of().history.tables ?? [];
+    for (const [table, { shape }] of from) {
+      if (!recorded.some((one) => hasName(one, table) && lacksPartOf(one, shape))) continue;
+      const reason = `the upgrade ${name} would run again in the fork, but data of ${table} that it reads are dropped`;
+      const advice = 'fork after the upgrade, or restore that moment with `--later-releases forget`';
+      throw new MemoirError('SchemaIncompatible', `${reason}: ${advice}`, { table, reasons: [reason] });
+    }
+  }
+}
+
+function lacksPartOf({ dropped, fields = [] }: Identity, shape: Shape): boolean {
+  const isRead = (field: Identity) => shape.kind !== 'record' || shape.fields.some(({ name }) => hasName(field, name));
+  return dropped !== undefined || fields.filter(isRead).some((field) => lacksPartOf(field, { kind: 'plain' }));
+}
