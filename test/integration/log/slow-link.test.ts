@@ -81,10 +81,12 @@ describe.concurrent.each(engines)('a log in $name', ({ start, log, bytesPerByte 
     await near.waitFor((await insert(far, ROW_BYTES)).offset);
     for (let id = 1; id <= rows; id++)
       expect(far.now().notes.get(id)?.text === near.now().notes.getOrThrow(id).text).toBe(true);
+    // Its own block comes back, and the checks during and after the append each read a large block.
+    await sleep(5_000);
     // An idle store checks every second that the log still has its last block.
     const before = proxy.receivedBytes;
     await sleep(5_000);
-    expect(proxy.receivedBytes - before).toBeLessThan(2.5 * bytesPerByte * ROW_BYTES);
+    expect(proxy.receivedBytes - before).toBeLessThan(1.5 * bytesPerByte * ROW_BYTES);
     expect(errors).toEqual([]);
   });
 });
