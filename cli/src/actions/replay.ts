@@ -38,7 +38,8 @@ export async function runReplay(terminal: Terminal, data: string, options: Optio
     const onProgress = progressLine(terminal);
     const excluded = new Set(options.exclude);
     const exclude = ({ offset }: { readonly offset: number }) => excluded.has(offset);
-    return replay(store, { onto, commands, to: end ?? store.head, ignore, exclude, listMax, onProgress });
+    const settings = { onto, commands, to: end ?? store.head, ignore, listMax, onProgress };
+    return replay(store, excluded.size === 0 ? settings : { ...settings, exclude });
   });
   await terminal.write(json ? `${JSON.stringify(encodePlain(report))}\n` : replayText(terminal, report));
   checkVerdict(report);

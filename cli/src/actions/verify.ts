@@ -50,10 +50,13 @@ async function hasTornTail(dir: string, { files, lost, missing }: LogReport): Pr
   if (lost !== undefined || missing !== undefined || faults.some((file) => file !== newest)) return false;
   try {
     const reader = await fileLog({ dir }).follow();
-    // It reports damage at the end once it has seen it three times.
-    await reader.look();
-    await reader.look();
-    await reader.close();
+    try {
+      // It reports damage at the end once it has seen it three times.
+      await reader.look();
+      await reader.look();
+    } finally {
+      await reader.close();
+    }
     return true;
   } catch {
     return false;
