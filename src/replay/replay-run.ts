@@ -34,7 +34,7 @@ export class ReplayRun {
   constructor(target: ReplayTarget, settings: ReplaySettings) {
     const { resolve, signal, ignore, listMax, idGap = 0 } = settings;
     this.#target = target;
-    // Ignored differences are not noticed.
+    // The comparison skips ignored fields, so assume that any batch may differ.
     if (ignore.length > 0) target.noteDifference(target.link.base + 1);
     target.numbers.gap = idGap;
     this.#settings = settings;

@@ -17,7 +17,7 @@ import type { ForkLink } from './fork-link.js';
 /** What a fork has done since its base. */
 export interface ForkChanges {
   readonly changes: readonly AnyChange[];
-  /** Without those of timers. */
+  /** Excludes events that timers emitted. */
   readonly events: readonly AnyEvent[];
   readonly sequences: ReadonlyMap<string, number>;
 }

@@ -21,7 +21,7 @@ export interface ForkLink<Parts = EncodingParts> {
   readonly sequencesAtOrigin: ReadonlyMap<string, number>;
   /** True once it has tried to fire a timer by its own clock. A replay only repeats the parent's firings. */
   hasFiredTimers: boolean;
-  /** Those of all its replays. */
+  /** The warnings from all replays onto this fork. */
   readonly warnings: ReplayWarning[];
   /** Call after each wait. @throws `StoreClosed`; `LineageChanged` if the fork was restored */
   check(): void;

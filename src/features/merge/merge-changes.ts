@@ -64,7 +64,7 @@ export function planMerge(
   return { ...found, writes };
 }
 
-/** An expired row must not come back unnoticed: we may have changed or deleted it before its time. */
+/** An expired row must not come back unnoticed: we may have changed or deleted it before it expired. */
 function mayLive(steps: readonly Versions[], at: number): boolean {
   return steps.some(({ table, theirs }) => theirs !== undefined && !isExpired(table, theirs, at));
 }

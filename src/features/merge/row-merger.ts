@@ -28,7 +28,7 @@ export class RowMerger {
   readonly #tx: OpenTransaction;
   readonly #resolve: AnyResolve | undefined;
   readonly #found: FoundConflicts;
-  /** What conflicts have not given to them. A further change conflicts with it, even if its base has equal values. */
+  /** The fields, or the row, of conflicts not resolved as 'theirs'. Any further change to them is a conflict, too. */
   #kept: readonly string[] | 'row' | undefined;
 
   constructor(tx: OpenTransaction, resolve: AnyResolve | undefined, found: FoundConflicts) {

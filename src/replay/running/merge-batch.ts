@@ -32,7 +32,7 @@ export function mergeBatch(
     return;
   }
   const rows = changes.filter(({ table }) => table !== TIMERS_TABLE);
-  // A row that is written after its time has stayed in the store until the next batch.
+  // As in the store, a row that is already expired when it is written stays until the next batch.
   parts.expirer.pauseDuring(() => mergeChanges(parts, tx, rows, resolve));
   for (const change of changes) if (change.table === TIMERS_TABLE) repeatTimerChange(tx, change);
   for (const { type, data, stream } of batch.events) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');

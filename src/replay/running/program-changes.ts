@@ -17,14 +17,14 @@ export function isProjectionTable({ settings }: FullParts, table: string): boole
   return owner !== undefined && !(owner.tables.has(owner.name) && table.startsWith(`${owner.name}.`));
 }
 
-/** True if a batch has only changed timers and memoir's own tables. No rows have expired in it, even if due. */
+/** True if a batch changed only timers and internal tables, which means that it deleted no expired rows. */
 export function isBookkeeping(parts: FullParts, { changes, events }: AnyBatch): boolean {
   return events.length === 0 && changes.every(({ table }) => table === TIMERS_TABLE || !isProgramTable(parts, table));
 }
 
 /**
- * True if a batch has written an expired row again, to which others can refer. It may have put those back, too, which
- * leaves no change of them. So the fork must take over what has expired in it, and expire nothing by itself.
+ * True if a batch reinserted an expired row that other rows can reference. If it also reinserted those rows unchanged,
+ * the log shows no change for them. The fork must then copy the batch's deletions instead of running its own expiry.
  */
 export function renewsReferencedRow({ engine, settings }: FullParts, { changes, at }: AnyBatch): boolean {
   return changes.some(

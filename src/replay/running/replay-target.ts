@@ -20,7 +20,7 @@ export class ReplayTarget {
   isBusy = false;
   /** The first batch of the store that may have done something else in the fork. */
   firstDifference = Infinity;
-  /** From which batch of the store on the offsets of the fork are ahead, and how far. */
+  /** Maps store offsets to fork offsets: starting at `from`, add `by`. */
   readonly #shifts: { readonly from: number; readonly by: number }[] = [];
   /** Only for a state machine. */
   readonly #limits: LoggedLimits | undefined;

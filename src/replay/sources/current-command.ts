@@ -34,13 +34,13 @@ export class CurrentCommand {
     }
   }
 
-  /** The schema may add and remove fields. If it changes or refuses a value, what the user has sent is needed. */
+  /** The schema may add and remove fields. If it changes or rejects a value, the command cannot be replayed. */
   #withDefaults(version: number, input: unknown): unknown {
     try {
       const output = this.#schemas.get(version)!(input);
       if (sameCommonParts(input, output)) return output;
     } catch {
-      // The same obstacle as a changed value.
+      // Reported below, like a changed value.
     }
     throw new CannotRerun({ name: this.#withCodecs.name, reason: 'input' });
   }
