@@ -94,7 +94,7 @@ export class EffectLease {
         const isOvertaken = error instanceof MemoirError && error.code === 'Conflict';
         if (!isOvertaken && !this.#isClosed()) log.report(error);
       }
-      await platform.wait(checkMs, this.#closed.signal);
+      await log.tick(checkMs, this.#closed.signal);
       // After a pause of this process, what it saw before says nothing.
       if (platform.elapsed() - before > 4 * checkMs) this.#signs.clear();
     }

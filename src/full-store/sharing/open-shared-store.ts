@@ -53,7 +53,7 @@ export async function openSharedStore(
   plan: SharedLogPlan,
   pendingBytesMax: number,
 ): Promise<SharedStore<Tables, Events>> {
-  const log = await plan.join(settings.onError);
+  const log = await plan.join(settings.onError, true);
   let keeper: ReturnType<typeof keepProjections>;
   try {
     if (log.warning !== undefined) settings.onError(log.warning);

@@ -136,7 +136,7 @@ class ProjectionKeeper implements Listener {
         for (const name of this.#yielded.keys()) this.#yielded.set(name, NO_SIGN);
         if (!this.#isClosed()) log.report(error);
       }
-      await platform.wait(plan.takeoverMs / CHECKS, this.#closed.signal);
+      await log.tick(plan.takeoverMs / CHECKS, this.#closed.signal);
     }
   }
 

@@ -117,7 +117,7 @@ export class WriterElection {
     let seen = '';
     while (!this.#isClosed()) {
       const before = platform.elapsed();
-      await platform.wait(log.mayWrite ? plan.takeoverMs / HEARTBEATS : checkMs, signal);
+      await log.tick(log.mayWrite ? plan.takeoverMs / HEARTBEATS : checkMs, signal);
       if (this.#isClosed()) return;
       try {
         if (log.mayWrite) {

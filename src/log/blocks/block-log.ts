@@ -49,6 +49,7 @@ export class BlockLog extends BlockReader implements ByteLog {
   readonly #appender: BlockAppender;
   readonly #warnings = new Warnings();
   #isClosed = false;
+  #hasHeartbeat = false;
   #indexUpdater: IndexUpdater | undefined;
   /** That of the database when the log was last refreshed. */
   #timeline: string | undefined;
@@ -274,6 +275,7 @@ export class BlockLog extends BlockReader implements ByteLog {
 
   /** Shows the other processes that one is alive: by default, the present writer. */
   async sendHeartbeat(process = this.writer): Promise<void> {
+    this.#hasHeartbeat ||= process === this.process;
     await this.#store.put(heartbeatName(process), new TextEncoder().encode(platform.lineage()));
   }
 
@@ -284,7 +286,8 @@ export class BlockLog extends BlockReader implements ByteLog {
 
   /** Removes the heartbeat of a process that has ended. */
   async endHeartbeat(process: string): Promise<void> {
-    await this.#store.delete(heartbeatName(process));
+    const name = heartbeatName(process);
+    await (this.#store.discard?.(name) ?? this.#store.delete(name));
   }
 
   /** Asks the processes that append to let this one append, too. */
@@ -313,10 +316,16 @@ export class BlockLog extends BlockReader implements ByteLog {
     this.stopRepeating();
     try {
       // Lets another process write at once. If that fails, it finds out by itself.
-      if (this.writer === this.process) await this.#put({ writer: '' }).catch(() => undefined);
+      if (this.writer === this.process) await this.#resign().catch(() => undefined);
     } finally {
       await this.#store.close();
     }
+  }
+
+  async #resign(): Promise<void> {
+    await this.#put({ writer: '' });
+    // The next writer does not learn who was before it, so nobody else would remove it.
+    if (this.#hasHeartbeat) await this.endHeartbeat(this.process);
   }
 
   /** As many bodies as fit into a block; at least one. */

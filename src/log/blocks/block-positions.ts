@@ -1,4 +1,3 @@
-import { equalBytes } from '../../codecs/bytes/byte-arrays.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { ConsumerPosition, PositionStore } from '../byte-log.js';
 import { decodePositions, encodePositions } from '../format/consumer-positions.js';
@@ -67,8 +66,9 @@ export class BlockPositions implements PositionStore {
       const before = await this.#store.get(NAME);
       const records = new Map(decode(before).map((record) => [record.name, record]));
       change(records);
+      if (before === undefined && records.size === 0) return records;
       const after = encodePositions([...records.values()]);
-      if (equalBytes(after, before ?? encodePositions([])) || (await this.#putIf(after, before))) return records;
+      if (isSameValue(before, after) || (await this.#putIf(after, before))) return records;
     }
   }
 

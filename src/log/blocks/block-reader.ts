@@ -1,4 +1,4 @@
-import { onAbort } from '../../platform/abort.js';
+import { onAbort, type Abort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { LogEntry, ReadableLog, WrittenSchema } from '../byte-log.js';
@@ -35,6 +35,7 @@ export class BlockReader implements ReadableLog {
   protected indexes: LogIndexes | undefined;
   #outdated: MemoirError | undefined;
   #following: AbortController | undefined;
+  #endPreload: (() => void) | undefined;
 
   constructor(store: BlockStore) {
     this.#store = store;
@@ -91,6 +92,11 @@ export class BlockReader implements ReadableLog {
     this.#locator = new BlockLocator(this.#store);
   }
 
+  /** Waits for the next round of periodic work, at most for its period. See `BlockStore.tick`. */
+  tick(periodMs: number, signal: Abort): Promise<void> {
+    return this.#store.tick?.(periodMs, signal) ?? platform.wait(periodMs, signal);
+  }
+
   /** Marks this reader as outdated if the log has lost its newest block. */
   async verify(): Promise<void> {
     const { newest } = this;
@@ -116,6 +122,11 @@ export class BlockReader implements ReadableLog {
     this.#erasureMet = Math.max(this.#erasureMet, erasure);
     if (erasure > this.erasure)
       throw new MemoirError('LineageChanged', 'values were erased from the log: read it again');
+  }
+
+  /** Lets the block store answer reads as of this moment, until `blocks` begins to follow the log. */
+  async preload(): Promise<void> {
+    this.#endPreload = await this.#store.preload?.();
   }
 
   /** Moves to the newest block. */
@@ -220,6 +231,7 @@ export class BlockReader implements ReadableLog {
    * `checkNext`. @throws (rejects) `LineageChanged` if this reader is outdated
    */
   async *blocks(signal: AbortSignal): AsyncGenerator<Block, void, undefined> {
+    this.#endPreload?.();
     const following = new AbortController();
     this.#following = following;
     const stopListening = onAbort(signal, () => following.abort());
@@ -244,7 +256,7 @@ export class BlockReader implements ReadableLog {
   async #verifyWhileIdle(signal: AbortSignal): Promise<void> {
     for (;;) {
       const { newest } = this;
-      await platform.wait(VERIFY_MS, signal);
+      await this.tick(VERIFY_MS, signal);
       if (signal.aborted) return;
       // `follow` meets the same failures of the database, and reports them.
       if (this.newest === newest) await this.verify().catch(() => undefined);
@@ -274,7 +286,7 @@ export class BlockReader implements ReadableLog {
     if (this.#schemas.has(fingerprint)) return;
     const bytes = encodeSchema(schema);
     if ((await this.values.getIfIntact(schemaName(fingerprint))) === undefined)
-      await this.values.put(schemaName(fingerprint), [bytes]);
+      await this.values.putBytes(schemaName(fingerprint), bytes);
     this.#schemas.set(fingerprint, schema);
   }
 

@@ -1,4 +1,5 @@
 import { equalBytes } from '../../codecs/bytes/byte-arrays.js';
+import type { Abort } from '../../platform/abort.js';
 import type { MemoirError } from '../../platform/errors.js';
 import type { LogCaps } from '../byte-log.js';
 
@@ -96,6 +97,8 @@ export interface BlockStore {
   list(prefix: string): Promise<readonly string[]>;
   /** Removes a value, if there is one. */
   delete(name: string): Promise<void>;
+  /** A cheaper `delete` for heartbeats: an attempt that arrives late may remove a newer value of that name. */
+  discard?(name: string): Promise<void>;
 
   /**
    * Runs work so that all of its writes take effect, or none. A log needs it for `erase`. The transactions on a log run
@@ -104,6 +107,18 @@ export interface BlockStore {
    * @throws (rejects) a `MemoirError` of the work; `OutcomeUnknown` if it may have been committed, else `LogRefused`
    */
   transaction?<A>(work: (tx: BlockTransaction) => Promise<A>): Promise<A>;
+
+  /**
+   * Called before a store reads the log to open it. Reads may then be answered as of this moment, until the first call
+   * that goes to the database, or until the returned function is called.
+   */
+  preload?(): Promise<() => void>;
+
+  /**
+   * The wait between two rounds of periodic work, such as heartbeats. It resolves at the next multiple of the period on
+   * a clock that several logs share, so that their calls can be sent together, or when the signal aborts.
+   */
+  tick?(periodMs: number, signal: Abort): Promise<void>;
 
   /** Sets the callback for background errors, which no call rejects with. A store passes them to its `onError`. */
   onWarning?(tell: (warning: MemoirError) => void): void;

@@ -49,6 +49,17 @@ export class LargeValues {
     if (previous !== undefined) await this.#deleteParts(previous);
   }
 
+  /** Stores a value that erasures do not change. One transaction is enough if it is new and has one part. */
+  async putBytes(name: string, bytes: Uint8Array): Promise<void> {
+    if (bytes.length > this.#store.bytesMax || (await this.describe(name)) !== undefined)
+      return this.put(name, [bytes]);
+    const description = { parts: newPartsName(), count: 1, bytes: bytes.length };
+    await unlessErased(this.#store, this.#erasures(), async (to) => {
+      await to.put(partNames(description)[0]!, bytes);
+      await to.put(NAMES + name, encodeDescription(description));
+    });
+  }
+
   /** Stores the parts of a value that has no name yet. */
   async putParts(chunks: Chunks, erasures: number): Promise<Description> {
     const parts = newPartsName();
@@ -139,19 +150,19 @@ export function encodeDescription(description: Description): Uint8Array {
 }
 
 async function* inParts(chunks: Chunks, size: number): AsyncGenerator<Uint8Array> {
-  let part = new Uint8Array(size);
+  const pieces: Uint8Array[] = [];
   let filled = 0;
   for await (const chunk of chunks) {
     for (let from = 0; from < chunk.length;) {
-      const taken = chunk.subarray(from, from + size - filled);
-      part.set(taken, filled);
+      // A copy, because the source may use its buffer again.
+      const taken = new Uint8Array(chunk.subarray(from, from + size - filled));
+      pieces.push(taken);
       filled += taken.length;
       from += taken.length;
       if (filled < size) continue;
-      yield part;
-      part = new Uint8Array(size);
+      yield concatBytes(pieces.splice(0));
       filled = 0;
     }
   }
-  if (filled > 0) yield part.subarray(0, filled);
+  if (filled > 0) yield concatBytes(pieces);
 }

@@ -53,8 +53,9 @@ export interface SharedLogPlan extends LogPlan {
   /**
    * Opens the log without becoming the writer.
    * @param onError is called with background errors
+   * @param preload true if the caller reads the state and then follows the log: see `BlockStore.preload`
    */
-  join(onError?: OnError): Promise<BlockLog>;
+  join(onError?: OnError, preload?: boolean): Promise<BlockLog>;
   follow(onError?: OnError): Promise<FollowedLog>;
 }
 
@@ -107,8 +108,10 @@ export function sharedLog(connect: () => Promise<BlockStore>, options: SharedLog
     store.onWarning?.(onError);
     return store;
   };
-  const join = async (onError = platform.onError): Promise<BlockLog> =>
-    refreshed(new BlockLog(await connectWith(onError), { process: platform.lineage(), address, onError }));
+  const join = async (onError = platform.onError, preload = false): Promise<BlockLog> => {
+    const log = new BlockLog(await connectWith(onError), { process: platform.lineage(), address, onError });
+    return refreshed(log, preload);
+  };
   return {
     writers,
     takeoverMs,
@@ -134,8 +137,9 @@ export function sharedLog(connect: () => Promise<BlockStore>, options: SharedLog
 }
 
 /** Moves a log to its newest block, and closes it if that fails. */
-async function refreshed<L extends BlockLog | BlockFollower>(log: L): Promise<L> {
+async function refreshed<L extends BlockLog | BlockFollower>(log: L, preload = false): Promise<L> {
   try {
+    if (preload) await log.preload();
     await log.refresh();
     return log;
   } catch (error) {

@@ -1,85 +1,144 @@
 import pg from 'pg';
 
 import { Cancellation, onAbort } from '../../platform/abort.js';
+import { detached } from '../../platform/async-context.js';
 import { platform } from '../../platform/platform.js';
-import type { LogPlace } from './log-statements.js';
-import type { PostgresClient } from './postgres-client.js';
 import { isStandby, isTransient } from './postgres-errors.js';
 
 /** The wait before a lost connection is made again, in ms. */
 const RECONNECT_MS = 1000;
 
-export interface AppendListenerParts {
-  readonly client: PostgresClient;
-  readonly place: LogPlace;
-  /** Called when another process may have appended. */
-  readonly wake: () => void;
+/** A connection that takes longer to answer is replaced, in ms. */
+const ANSWER_MS = 5000;
+
+/** The pause between two statements, in ms. Logs that open or close meanwhile share the next one. */
+const PAUSE_MS = 20;
+
+export interface AppendSubscriber {
+  readonly channel: string;
+  onNotification(sender: string | undefined): void;
+  /** Called when listening has begun or ended, so that a notification may have been missed. */
+  onGap(): void;
   /** Called if listening fails for good. */
-  readonly onError: (error: unknown) => void;
+  onError(error: unknown): void;
 }
 
-/** Learns of appends by `LISTEN`, on a connection outside the pool. That is only a hint: followers poll without it. */
+/**
+ * Learns of appends to the logs of a pool by `LISTEN`, on one connection outside the pool. That is only a hint:
+ * followers poll without it.
+ *
+ * Each log has a channel of its own, on which every release announces its appends. PostgreSQL 15 compares each
+ * notification with all channels of a session (`IsListeningOn` in src/backend/commands/async.c), so unused ones are left.
+ */
 export class AppendListener {
-  readonly #parts: AppendListenerParts;
-  #connection = new Cancellation();
+  readonly #pool: pg.Pool;
+  readonly #closing = new Cancellation();
+  /** By channel. */
+  readonly #subscribers = new Map<string, readonly AppendSubscriber[]>();
+  /** The channels that need a `LISTEN` or an `UNLISTEN`. Undefined while there is no connection. */
+  #changed: Set<string> | undefined;
+  #onChange: (() => void) | undefined;
   #isStarted = false;
-  isListening = false;
 
-  constructor(parts: AppendListenerParts) {
-    this.#parts = parts;
+  constructor(pool: pg.Pool) {
+    this.#pool = pool;
   }
 
-  start(): void {
+  get isListening(): boolean {
+    return this.#changed !== undefined;
+  }
+
+  add(subscriber: AppendSubscriber): void {
+    const { channel } = subscriber;
+    this.#subscribers.set(channel, [...this.#subscribersOf(channel), subscriber]);
+    this.renew(channel);
     // A pool of one connection means that there is no room for another.
-    if (this.#isStarted || this.#parts.client.pool.options.max === 1) return;
+    if (this.#isStarted || this.#pool.options.max === 1) return;
     this.#isStarted = true;
-    void this.#run();
+    void detached(() => this.#run());
   }
 
-  /** Replaces a connection that has missed a notification. */
-  reconnect(): void {
-    this.#connection.abort();
+  remove(subscriber: AppendSubscriber): void {
+    const { channel } = subscriber;
+    const others = this.#subscribersOf(channel).filter((one) => one !== subscriber);
+    if (others.length > 0) this.#subscribers.set(channel, others);
+    else if (this.#subscribers.delete(channel)) this.renew(channel);
+  }
+
+  /** Tells the server whether a channel is wanted. Repeating that changes nothing, but finds a dead connection. */
+  renew(channel: string): void {
+    this.#changed?.add(channel);
+    this.#onChange?.();
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+
+  #subscribersOf(channel: string): readonly AppendSubscriber[] {
+    return this.#subscribers.get(channel) ?? [];
   }
 
   async #run(): Promise<void> {
-    const { client, onError } = this.#parts;
-    while (!client.closing.aborted) {
+    while (!this.#closing.aborted) {
       try {
         if (!(await this.#listen())) return;
       } catch (error) {
-        if (!isTransient(error) && !isStandby(error)) return onError(error);
+        if (!isTransient(error) && !isStandby(error)) return this.#fail(error);
       }
-      await platform.wait(RECONNECT_MS, client.closing);
+      await platform.wait(RECONNECT_MS, this.#closing);
     }
+  }
+
+  #fail(error: unknown): void {
+    // The next log that is opened tries again.
+    this.#isStarted = false;
+    for (const subscriber of [...this.#subscribers.values()].flat()) subscriber.onError(error);
   }
 
   /** Resolves when the connection has ended; with false if it leads to a pooler. */
   async #listen(): Promise<boolean> {
-    const { client, place, wake } = this.#parts;
     const connection = new Cancellation();
-    this.#connection = connection;
     const ended = new Promise<boolean>((resolve) => onAbort(connection, () => resolve(true)));
     const end = (): void => connection.abort();
     // The options of a pool do not enumerate the password.
-    const { options } = client.pool;
-    const { timeoutMs } = client;
-    const limits = { connectionTimeoutMillis: timeoutMs, query_timeout: timeoutMs };
-    const listener = new pg.Client({ ...options, password: options.password, ...limits });
-    const stopListening = onAbort(client.closing, end);
-    listener.on('error', end).on('notification', ({ payload }) => void (payload === place.sender || wake()));
+    const { options } = this.#pool;
+    const limits = { connectionTimeoutMillis: ANSWER_MS, query_timeout: ANSWER_MS };
+    const client = new pg.Client({ ...options, password: options.password, ...limits });
+    const stopListening = onAbort(this.#closing, end);
+    client.on('error', end).on('notification', ({ channel, payload }) => {
+      for (const subscriber of this.#subscribersOf(channel)) subscriber.onNotification(payload);
+    });
     try {
-      if (!(await Promise.race([subscribe(listener, place.channel), ended]))) return false;
-      this.isListening = !connection.aborted;
-      wake();
-      return await ended;
+      if (!(await Promise.race([connectDirectly(client), ended]))) return false;
+      await Promise.race([this.#sendChanges(client, connection), ended]);
+      return true;
     } finally {
       stopListening();
-      this.isListening = false;
-      wake();
+      this.#changed = this.#onChange = undefined;
+      this.#reportGap(this.#subscribers.keys());
       // A server that does not answer would keep the process alive.
-      void listener.end();
-      listener.connection.stream.destroy();
+      void client.end();
+      client.connection.stream.destroy();
     }
+  }
+
+  async #sendChanges(client: pg.Client, connection: Cancellation): Promise<void> {
+    const changed = new Set(this.#subscribers.keys());
+    this.#changed = changed;
+    while (!connection.aborted) {
+      while (changed.size === 0) await new Promise<void>((resolve) => (this.#onChange = resolve));
+      const channels = [...changed];
+      changed.clear();
+      const commandOf = (channel: string): string => (this.#subscribers.has(channel) ? 'listen' : 'unlisten');
+      await client.query(channels.map((channel) => `${commandOf(channel)} ${pg.escapeIdentifier(channel)}`).join(';'));
+      this.#reportGap(channels);
+      await platform.wait(PAUSE_MS, connection);
+    }
+  }
+
+  #reportGap(channels: Iterable<string>): void {
+    for (const channel of channels) for (const subscriber of this.#subscribersOf(channel)) subscriber.onGap();
   }
 }
 
@@ -87,10 +146,8 @@ export class AppendListener {
  * Returns false behind a pooler, which invents the process id that it tells its clients. In transaction mode, `LISTEN`
  * would stay on a session that other clients get.
  */
-async function subscribe(listener: pg.Client, channel: string): Promise<boolean> {
-  await listener.connect();
-  const { rows } = await listener.query<{ readonly pid: string }>('select pg_backend_pid()::text as pid');
-  if (Number(rows[0]!.pid) !== (listener as pg.Client & { readonly processID: number }).processID) return false;
-  await listener.query(`listen ${pg.escapeIdentifier(channel)}`);
-  return true;
+async function connectDirectly(client: pg.Client): Promise<boolean> {
+  await client.connect();
+  const { rows } = await client.query<{ readonly pid: string }>('select pg_backend_pid()::text as pid');
+  return Number(rows[0]!.pid) === (client as pg.Client & { readonly processID: number }).processID;
 }

@@ -1,50 +1,91 @@
-import { Cancellation, onAbort, type Abort } from '../../platform/abort.js';
-import { platform } from '../../platform/platform.js';
-import type { AppendListener } from './append-listener.js';
-import type { BlockPage } from './log-statements.js';
+import type { AppendSubscriber } from './append-listener.js';
+import type { SharedPool } from './groups/shared-pool.js';
+import type { BlockPage, LogPlace } from './log-statements.js';
 
-/** Without notifications, the wait after a block, in ms. It doubles while there is none, up to the maximum. */
+/** Without notifications, the wait after a block, in ms. It doubles while there is none, up to `idlePollMs`. */
 const FIRST_POLL_MS = 4;
-const POLL_MS_MAX = 100;
 
 /** With notifications, the wait after which one may have been missed, in ms. */
 const SILENCE_MS = 1000;
 
+/** Many logs are polled less often. Each period divides a second, so that polls meet the other periodic reads. */
+function idlePollMs(logs: number): number {
+  return [100, 200, 500].find((ms) => logs <= ms) ?? SILENCE_MS;
+}
+
+export interface BlockPollerParts {
+  readonly pool: SharedPool;
+  readonly place: LogPlace;
+  /** @param isLikely whether there is reason to expect a block */
+  readonly read: (from: number, isLikely: boolean) => Promise<BlockPage>;
+  /** Called if listening fails for good. */
+  readonly onError: (error: unknown) => void;
+}
+
 /** Follows a log by reading its end: when it is woken, and from time to time. */
-export class BlockPoller {
-  readonly #listener: AppendListener;
+export class BlockPoller implements AppendSubscriber {
+  readonly channel: string;
+  readonly onError: (error: unknown) => void;
+  readonly #parts: BlockPollerParts;
   #next: number;
   /** The next block, if this process has appended it. */
   #own: Uint8Array | undefined;
-  #isDue = true;
-  #woken = new Cancellation();
+  #isDue = false;
+  #hasGap: boolean;
+  #isStopped = false;
+  #endWait: (() => void) | undefined;
 
-  constructor(from: number, listener: AppendListener) {
+  constructor(from: number, parts: BlockPollerParts) {
     this.#next = from;
-    this.#listener = listener;
+    this.#parts = parts;
+    this.channel = parts.place.channel;
+    this.onError = parts.onError;
+    // A listener that is connected reports the gap as soon as it has the channel.
+    this.#hasGap = !parts.pool.listener.isListening;
+    parts.pool.listener.add(this);
+  }
+
+  onNotification(sender: string | undefined): void {
+    if (sender !== this.#parts.place.sender) this.wake();
+  }
+
+  onGap(): void {
+    this.#hasGap = true;
+    this.#endWait?.();
   }
 
   /** @param last the index of a block that exists, if one is known */
   wake(last = Infinity): void {
     if (last < this.#next) return;
     this.#isDue = true;
-    this.#woken.abort();
+    this.#endWait?.();
   }
 
   /** Saves reading a block that this process has appended. */
   add(index: number, block: Uint8Array): void {
     if (index !== this.#next) return this.wake(index);
     this.#own = block;
-    this.#woken.abort();
+    this.#endWait?.();
   }
 
-  async *blocks(read: (from: number) => Promise<BlockPage>, signal: Abort): AsyncGenerator<Uint8Array> {
-    for (let pollMs = FIRST_POLL_MS; !signal.aborted;) {
-      const { isListening } = this.#listener;
-      if (this.#own === undefined && !this.#isDue) await this.#wait(isListening ? SILENCE_MS : pollMs, signal);
-      if (this.#isOver(signal)) return;
-      const blocks = this.#own === undefined ? await this.#read(read, isListening) : [this.#own];
-      pollMs = blocks.length > 0 ? FIRST_POLL_MS : Math.min(POLL_MS_MAX, 2 * pollMs);
+  stop(): void {
+    this.#isStopped = true;
+    this.#parts.pool.listener.remove(this);
+    this.#endWait?.();
+  }
+
+  isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  async *blocks(): AsyncGenerator<Uint8Array> {
+    const { pool } = this.#parts;
+    for (let pollMs = FIRST_POLL_MS; !this.isStopped();) {
+      const { isListening } = pool.listener;
+      if (!this.#hasNews()) await this.#wait(isListening ? SILENCE_MS : pollMs);
+      if (this.isStopped()) return;
+      const blocks = this.#own === undefined ? await this.#read(isListening) : [this.#own];
+      pollMs = blocks.length > 0 ? FIRST_POLL_MS : Math.min(idlePollMs(pool.size), 2 * pollMs);
       for (const block of blocks) {
         this.#next++;
         this.#own = undefined;
@@ -53,29 +94,30 @@ export class BlockPoller {
     }
   }
 
-  /** A method, so that the compiler does not assume that it is unchanged after an await. */
-  #isOver(signal: Abort): boolean {
-    return signal.aborted;
-  }
-
-  async #read(read: (from: number) => Promise<BlockPage>, isListening: boolean): Promise<readonly Uint8Array[]> {
-    const wasAnnounced = this.#isDue || !isListening;
-    this.#isDue = false;
-    const { blocks, isFull } = await read(this.#next);
-    if (blocks.length > 0 && !wasAnnounced && !this.#hasNews()) this.#listener.reconnect();
-    if (isFull) this.#isDue = true;
+  async #read(isListening: boolean): Promise<readonly Uint8Array[]> {
+    const { pool, read } = this.#parts;
+    const wasAnnounced = this.#hasNews() || !isListening;
+    // A lone log that polls gains nothing by asking first whether there is a block.
+    const isLikely = this.#isDue || (wasAnnounced && pool.size === 1);
+    this.#isDue = this.#hasGap = false;
+    const { blocks, isFull } = await read(this.#next, isLikely);
+    if (blocks.length > 0 && !wasAnnounced && !this.#hasNews()) pool.listener.renew(this.channel);
+    if (isFull && blocks.length > 0) this.#isDue = true;
+    else if (isFull) this.#hasGap = true;
     return blocks;
   }
 
   #hasNews(): boolean {
-    return this.#isDue || this.#own !== undefined;
+    return this.#isDue || this.#hasGap || this.#own !== undefined;
   }
 
-  async #wait(ms: number, signal: Abort): Promise<void> {
-    const woken = new Cancellation();
-    this.#woken = woken;
-    const stopListening = onAbort(signal, () => woken.abort());
-    await platform.wait(ms, woken);
-    stopListening();
+  #wait(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.#parts.pool.ticker.schedule(ms, resolve);
+      this.#endWait = () => {
+        cancel();
+        resolve();
+      };
+    });
   }
 }

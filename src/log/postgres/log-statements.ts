@@ -29,14 +29,17 @@ const COLUMNS = {
   values: { key: 'name', keyType: 'text', bytes: 'value' },
 };
 
-const LOCK_TIMEOUT = `set_config('lock_timeout', '${LOCK_MS}', true) is not null`;
+/** A condition that is true, and limits the waits for locks in the rest of the transaction. */
+export function lockTimeout(ms: number): string {
+  return `set_config('lock_timeout', '${ms}', true) is not null`;
+}
 
 /**
  * The cluster, its timeline, and the table: the first differs after a move to another server, the second after a
  * promotion or a point-in-time recovery, the third after a dump was restored. The name of a WAL file begins with the
  * timeline; `pg_control_checkpoint` has the old one until the next checkpoint.
  */
-function timelineOf(table: string): string {
+export function timelineOf(table: string): string {
   return `concat_ws('/', (select system_identifier from pg_control_system()),
     left(pg_walfile_name(pg_current_wal_lsn()), 8), ${table}::regclass::oid)`;
 }
@@ -45,8 +48,11 @@ function timelineOf(table: string): string {
 export class LogStatements implements BlockTransaction {
   readonly #query: Query;
   readonly #place: LogPlace;
+  readonly #lockMs: number;
 
-  constructor(query: Query, place: LogPlace) {
+  /** @param lockMs how long a write waits for a row that is locked */
+  constructor(query: Query, place: LogPlace, lockMs = LOCK_MS) {
+    this.#lockMs = lockMs;
     this.#query = query;
     this.#place = place;
   }
@@ -80,12 +86,13 @@ export class LogStatements implements BlockTransaction {
             and substring(block for length($6::bytea)) = $6 for key share)
           and ($7::text is null or $7 = ${timelineOf('$8')})`;
     const expected = index === 1 ? [] : [previous?.prefix ?? new Uint8Array(), previous?.timeline, blocks];
+    // Commits with notifications take turns by a lock (`PreCommit_Notify` in async.c), which gets the full time.
     const rows = await this.#query(
       `with added as (
         insert into ${blocks} (log, index, block) select $1::text, $2::bigint, $3::bytea
-        where ${LOCK_TIMEOUT} and ${isNext}
+        where ${lockTimeout(this.#lockMs)} and ${isNext}
         on conflict do nothing returning 1)
-      select pg_notify($4, $5) from added`,
+      select pg_notify($4, $5), ${lockTimeout(LOCK_MS)} from added`,
       [name, index, block, channel, sender, ...expected],
     );
     return rows.length > 0;
@@ -189,7 +196,7 @@ export class LogStatements implements BlockTransaction {
 
   async put(name: string, value: Uint8Array): Promise<void> {
     await this.#query(
-      `insert into ${this.#place.values} (log, name, value) select $1::text, $2::text, $3::bytea where ${LOCK_TIMEOUT}
+      `insert into ${this.#place.values} (log, name, value) select $1::text, $2::text, $3::bytea where ${lockTimeout(this.#lockMs)}
         on conflict (log, name) do update set value = excluded.value`,
       [this.#place.name, name, value],
     );
@@ -198,10 +205,10 @@ export class LogStatements implements BlockTransaction {
   /** An `update` that has waited for another one checks its condition again: see "Read Committed" in the manual. */
   async putIf(name: string, value: Uint8Array, expected: Uint8Array | undefined): Promise<boolean> {
     const { values, name: log } = this.#place;
-    const insert = `insert into ${values} (log, name, value) select $1::text, $2::text, $3::bytea where ${LOCK_TIMEOUT}
+    const insert = `insert into ${values} (log, name, value) select $1::text, $2::text, $3::bytea where ${lockTimeout(this.#lockMs)}
       on conflict do nothing returning 1`;
     const update = `update ${values} set value = $3
-      where ${LOCK_TIMEOUT} and log = $1 and name = $2 and value = $4 returning 1`;
+      where ${lockTimeout(this.#lockMs)} and log = $1 and name = $2 and value = $4 returning 1`;
     if (expected === undefined) return (await this.#query(insert, [log, name, value])).length > 0;
     return (await this.#query(update, [log, name, value, expected])).length > 0;
   }
@@ -219,12 +226,13 @@ export class LogStatements implements BlockTransaction {
   }
 
   async delete(name: string): Promise<void> {
-    await this.#query(`delete from ${this.#place.values} where log = $1 and name = $2`, [this.#place.name, name]);
+    const text = `delete from ${this.#place.values} where ${lockTimeout(this.#lockMs)} and log = $1 and name = $2`;
+    await this.#query(text, [this.#place.name, name]);
   }
 }
 
 /** A copy, because a small `Buffer` shares its memory with others, and its methods differ. */
-function bytesOf(base64: string): Uint8Array {
+export function bytesOf(base64: string): Uint8Array {
   return new Uint8Array(Buffer.from(base64, 'base64'));
 }
 

@@ -1,20 +1,33 @@
-import { Cancellation, onAbort } from '../../platform/abort.js';
+import { onAbort, type Abort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { BlockRange, BlockStore, ExpectedBlock, Slice } from '../blocks/block-store.js';
 import { Warnings } from '../blocks/warnings.js';
 import type { LogCaps } from '../byte-log.js';
-import { AppendListener } from './append-listener.js';
 import { BlockPoller } from './block-poller.js';
+import type { ReadAnswer, ReadRequest } from './groups/group-reads.js';
+import {
+  GROUPED_BLOCK_BYTES,
+  GROUPED_VALUE_BYTES,
+  type AppendAnswer,
+  type AppendRequest,
+} from './groups/group-writes.js';
+import { SharedPool, type SharedTables } from './groups/shared-pool.js';
 import { BLOCKS_AT_ONCE, LogStatements, type BlockPage, type LogPlace } from './log-statements.js';
-import { PostgresClient, type PostgresCall } from './postgres-client.js';
+import { PostgresClient, type PostgresCall, type Query } from './postgres-client.js';
 import { readCopyRules, type CopyRules } from './postgres-copies.js';
 import { isStandby, isTransient, postgresError } from './postgres-errors.js';
 import type { PostgresOptions } from './postgres-options.js';
-import { beginExclusive, channelOf, digestOf, openTables, readDurability } from './postgres-tables.js';
+import { beginExclusive, channelOf, digestOf, LOCK_MS } from './postgres-tables.js';
+import { PreloadedLog } from './preloaded-log.js';
 
 /** PostgreSQL takes 1 GB, but a block must also cross a slow link within the time limit. */
 export const BYTES_MAX = 2 ** 23;
+
+/** How long a write to a locked log holds a connection that other logs need, in ms. It is repeated after a pause. */
+const SHARED_LOCK_MS = 10;
+
+const NO_BLOCKS: BlockPage = { blocks: [], isFull: false };
 
 /** Stores the blocks and values of a log as rows of two tables. */
 export class PostgresBlockStore implements BlockStore {
@@ -22,48 +35,50 @@ export class PostgresBlockStore implements BlockStore {
   readonly durability: LogCaps['durability'];
   readonly isLinearizable = true;
   readonly history = 'all';
-  readonly notReached: readonly string[];
   readonly isCopy: CopyRules['isCopy'];
   readonly declaredCopy: string | undefined;
   readonly #client: PostgresClient;
   readonly #place: LogPlace;
   /** Each statement of these is repeated by itself. */
   readonly #statements: LogStatements;
-  readonly #listener: AppendListener;
+  readonly #pool: SharedPool;
+  readonly #shared: SharedTables;
   readonly #pollers = new Set<BlockPoller>();
   readonly #warnings = new Warnings();
+  #preloaded: PreloadedLog | undefined;
 
-  private constructor(client: PostgresClient, place: LogPlace, durability: LogCaps['durability'], copies: CopyRules) {
+  private constructor(client: PostgresClient, name: string, shared: SharedTables, copies: CopyRules) {
+    const { tables } = shared;
     this.isCopy = copies.isCopy;
     this.declaredCopy = copies.declaredCopy;
-    this.durability = durability;
-    this.notReached = [
+    this.durability = shared.durability;
+    this.#client = client;
+    this.#pool = SharedPool.of(client.pool);
+    this.#shared = shared;
+    this.#place = { ...tables, name, channel: channelOf(tables, name), sender: platform.lineage() };
+    this.#statements = new LogStatements((text, values) => this.#live().query(text, values), this.#place);
+  }
+
+  get notReached(): readonly string[] {
+    const place = this.#place;
+    return [
       `dead rows and statistics of ${place.blocks} and ${place.values}, until VACUUM (FULL, ANALYZE) rewrites them`,
       "PostgreSQL's WAL, on the server, on standbys and in archives, until it is recycled or deleted",
       'backups and dumps of the database, and snapshots that were made earlier',
     ];
-    this.#client = client;
-    this.#place = place;
-    this.#statements = new LogStatements((text, values) => client.query(text, values), place);
-    const onError = (cause: unknown): void => {
-      const message = `LISTEN has failed, so the log is polled instead. ${postgresError(cause, false).message}`;
-      this.#warnings.add(new MemoirError('LogRefused', message, { cause }));
-    };
-    this.#listener = new AppendListener({ client, place, wake: () => this.#wake(), onError });
   }
 
   /** Connects, and creates the tables if they are missing. @throws (rejects) `LogRefused` with the cause */
   static async open(options: PostgresOptions): Promise<PostgresBlockStore> {
     const client = new PostgresClient(options);
+    const pool = SharedPool.of(client.pool);
     try {
-      const durability = await readDurability(client);
-      const tables = await openTables(client, options.schema);
-      const { name } = options;
-      const place = { ...tables, name, channel: channelOf(tables, name), sender: platform.lineage() };
+      const shared = await pool.join(client, options.schema);
       const copies = await readCopyRules(client, options.isCopy);
       client.waitsForPrimary = true;
-      return new PostgresBlockStore(client, place, durability, copies);
+      return new PostgresBlockStore(client, options.name, shared, copies);
     } catch (error) {
+      pool.leave(client);
       await client.close();
       throw error;
     }
@@ -73,12 +88,19 @@ export class PostgresBlockStore implements BlockStore {
     this.#warnings.sendTo(tell);
   }
 
+  async preload(): Promise<() => void> {
+    this.#preloaded = await PreloadedLog.read(this.#client, this.#place);
+    return () => void this.#live();
+  }
+
+  tick(periodMs: number, signal: Abort): Promise<void> {
+    return this.#pool.ticker.wait(periodMs, signal);
+  }
+
   async append(index: number, block: Uint8Array, previous?: ExpectedBlock): Promise<Uint8Array | undefined> {
     checkSize('block', block);
     const call: PostgresCall = {};
-    const append = (statements: LogStatements): Promise<Uint8Array | undefined> =>
-      statements.append(index, block, previous);
-    const found = await (index === 1 ? this.transaction(append, call) : this.#write(append, call)).catch(
+    const { found } = await this.#append({ place: this.#place, index, block, previous }, call).catch(
       (cause: unknown) => {
         if (call.isUncertain !== true || !(cause instanceof MemoirError) || cause.code !== 'OffsetCompacted')
           throw cause;
@@ -94,15 +116,19 @@ export class PostgresBlockStore implements BlockStore {
   }
 
   matches(index: number, expected: ExpectedBlock): Promise<boolean> {
-    return this.#statements.matches(index, expected);
+    const known = this.#preloaded?.matches(index, expected);
+    if (known !== undefined) return Promise.resolve(known);
+    return this.#read({ kind: 'matches', log: this.#place.name, index, expected }, (query) =>
+      this.#alone(query).matches(index, expected),
+    );
   }
 
-  timeline(): Promise<string> {
-    return this.#statements.timeline();
+  async timeline(): Promise<string> {
+    return this.#preloaded?.timeline ?? this.#statements.timeline();
   }
 
   async range(): Promise<BlockRange> {
-    const range = await this.#statements.range();
+    const range = this.#preloaded?.range ?? (await this.#statements.range());
     // The caller may be about to wait for the last block.
     this.#wake(range.last);
     return range;
@@ -110,7 +136,8 @@ export class PostgresBlockStore implements BlockStore {
 
   async *read(from: number, to: number): AsyncGenerator<Uint8Array> {
     for (let next = from; next <= to;) {
-      const { blocks } = await this.#statements.page(next, to);
+      const known = this.#preloaded?.block(next);
+      const blocks = known === undefined ? (await this.#statements.page(next, to)).blocks : [known];
       if (blocks.length === 0) throw new MemoirError('LogRefused', `PostgreSQL has no block ${next}`);
       yield* blocks;
       next += blocks.length;
@@ -126,18 +153,22 @@ export class PostgresBlockStore implements BlockStore {
   }
 
   async *follow(from: number, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-    const { closing } = this.#client;
+    const { closing } = this.#live();
     if (signal.aborted || closing.aborted) return;
-    const ending = new Cancellation();
-    const stopListening = [signal, closing].map((one) => onAbort(one, () => ending.abort()));
-    const poller = new BlockPoller(from, this.#listener);
+    const poller = new BlockPoller(from, {
+      pool: this.#pool,
+      place: this.#place,
+      read: (next, isLikely) => this.#poll(next, isLikely),
+      onError: (cause) => this.#warnings.add(listenError(cause)),
+    });
+    const stopListening = [signal, closing].map((one) => onAbort(one, () => poller.stop()));
     this.#pollers.add(poller);
-    this.#listener.start();
     try {
-      yield* poller.blocks((next) => this.#poll(next), ending);
+      yield* poller.blocks();
     } catch (error) {
-      if (!ending.aborted) throw error;
+      if (!poller.isStopped()) throw error;
     } finally {
+      poller.stop();
       for (const stop of stopListening) stop();
       this.#pollers.delete(poller);
     }
@@ -153,7 +184,12 @@ export class PostgresBlockStore implements BlockStore {
 
   async put(name: string, value: Uint8Array): Promise<void> {
     checkSize('value', value);
-    await this.#statements.put(name, value);
+    const alone = async (query: Query): Promise<true> => {
+      await this.#alone(query).put(name, value);
+      return true;
+    };
+    if (this.#pool.size === 1 || value.length > GROUPED_VALUE_BYTES) await this.#live().run(alone);
+    else await this.#shared.puts.run(this.#live(), { log: this.#place.name, name, value }, alone);
   }
 
   async putIf(name: string, value: Uint8Array, expected: Uint8Array | undefined): Promise<boolean> {
@@ -161,12 +197,18 @@ export class PostgresBlockStore implements BlockStore {
     return this.#statements.putIf(name, value, expected);
   }
 
-  get(name: string): Promise<Uint8Array | undefined> {
-    return this.#statements.get(name);
+  async get(name: string): Promise<Uint8Array | undefined> {
+    const alone = async (query: Query): Promise<Uint8Array | false> => (await this.#alone(query).get(name)) ?? false;
+    const value = this.#preloaded?.get(name) ?? (await this.#read({ kind: 'get', log: this.#place.name, name }, alone));
+    return value === false ? undefined : value;
   }
 
-  list(prefix: string): Promise<readonly string[]> {
-    return this.#statements.list(prefix);
+  async list(prefix: string): Promise<readonly string[]> {
+    return this.#preloaded?.list(prefix) ?? this.#statements.list(prefix);
+  }
+
+  discard(name: string): Promise<void> {
+    return this.#live().run((query) => this.#alone(query).delete(name));
   }
 
   /** In a transaction, so that an attempt which arrives late is not committed, and cannot remove a newer value. */
@@ -176,7 +218,7 @@ export class PostgresBlockStore implements BlockStore {
 
   async transaction<A>(work: (tx: LogStatements) => Promise<A>, call: PostgresCall = {}): Promise<A> {
     const { blocks, name } = this.#place;
-    return this.#client.run(async (query) => {
+    return this.#live().run(async (query) => {
       await beginExclusive(query, digestOf(blocks, name));
       const result = await work(new LogStatements(query, this.#place));
       call.isCommitting = true;
@@ -188,21 +230,49 @@ export class PostgresBlockStore implements BlockStore {
   }
 
   close(): Promise<void> {
-    return this.#client.close();
+    const client = this.#live();
+    const closed = client.close();
+    const { appends, puts, reads } = this.#shared;
+    for (const queue of [appends, puts, reads]) queue.cancel(client);
+    this.#pool.leave(client);
+    return closed;
   }
 
-  /** Runs statements that commit by themselves. */
-  #write<A>(work: (statements: LogStatements) => Promise<A>, call: PostgresCall): Promise<A> {
-    return this.#client.run((query) => {
+  /** The client, for a call that goes to the server. No later answer may be older, so what was preloaded is dropped. */
+  #live(): PostgresClient {
+    this.#preloaded = undefined;
+    return this.#client;
+  }
+
+  /** Statements for this log alone, which commit by themselves. */
+  #alone(query: Query): LogStatements {
+    return new LogStatements(query, this.#place, this.#pool.size === 1 ? LOCK_MS : SHARED_LOCK_MS);
+  }
+
+  #append(request: AppendRequest, call: PostgresCall): Promise<AppendAnswer> {
+    const { index, block, previous } = request;
+    const append = async (to: LogStatements): Promise<AppendAnswer> => ({
+      found: await to.append(index, block, previous),
+    });
+    if (index === 1) return this.transaction(append, call);
+    const alone = (query: Query): Promise<AppendAnswer> => {
       call.isCommitting = true;
-      return work(new LogStatements(query, this.#place));
-    }, call);
+      return append(this.#alone(query));
+    };
+    if (this.#pool.size === 1 || block.length > GROUPED_BLOCK_BYTES) return this.#live().run(alone, call);
+    return this.#shared.appends.run(this.#live(), request, alone, call);
+  }
+
+  #read<A extends ReadAnswer>(request: ReadRequest, alone: (query: Query) => Promise<A>): Promise<A> {
+    return this.#shared.reads.run(this.#live(), request, alone) as Promise<A>;
   }
 
   /** A follower outlasts a server that is down. */
-  async #poll(from: number): Promise<BlockPage> {
+  async #poll(from: number, isLikely: boolean): Promise<BlockPage> {
+    const alone = async (query: Query): Promise<boolean> => (await this.#alone(query).range()).last >= from;
     try {
-      return await this.#statements.page(from);
+      const hasBlocks = isLikely || (await this.#read({ kind: 'reaches', log: this.#place.name, index: from }, alone));
+      return hasBlocks ? await this.#statements.page(from) : NO_BLOCKS;
     } catch (error) {
       if (!(error instanceof MemoirError) || !(isTransient(error.cause) || isStandby(error.cause))) throw error;
       this.#warnings.add(error);
@@ -213,6 +283,11 @@ export class PostgresBlockStore implements BlockStore {
   #wake(last?: number): void {
     for (const poller of this.#pollers) poller.wake(last);
   }
+}
+
+function listenError(cause: unknown): MemoirError {
+  const message = `LISTEN has failed, so the log is polled instead. ${postgresError(cause, false).message}`;
+  return new MemoirError('LogRefused', message, { cause });
 }
 
 function checkSize(what: string, { length }: Uint8Array): void {

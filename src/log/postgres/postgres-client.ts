@@ -92,7 +92,7 @@ export class PostgresClient {
   waitsForPrimary = false;
   readonly #isOwnPool: boolean;
 
-  constructor({ connectionString, pool, timeoutMs = TIMEOUT_MS }: PostgresOptions) {
+  constructor({ connectionString, pool, timeoutMs = TIMEOUT_MS }: Omit<PostgresOptions, 'name'>) {
     this.timeoutMs = timeoutMs;
     this.#isOwnPool = pool === undefined;
     this.pool =
@@ -112,14 +112,19 @@ export class PostgresClient {
    * @throws (rejects) a `MemoirError` of the work; `OutcomeUnknown` if a commit may have happened; `LogRefused`,
    *   `StoreClosed`
    */
-  async run<A>(work: (query: Query) => Promise<A>, call: PostgresCall = {}): Promise<A> {
+  run<A>(work: (query: Query) => Promise<A>, call: PostgresCall = {}): Promise<A> {
+    return this.repeat((limitMs) => this.attempt(work, limitMs, call), call);
+  }
+
+  /** Makes attempts, each with a time limit, until one succeeds or the failure is final. Fails as `run` does. */
+  async repeat<A>(attempt: (limitMs: number) => Promise<A>, call?: PostgresCall): Promise<A> {
     const deadline = platform.elapsed() + this.timeoutMs;
     let limitMs = this.timeoutMs * FIRST_SHARE;
     for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(WAIT_MS_MAX, 2 * waitMs)) {
       try {
-        return await this.#attempt(work, limitMs, call);
+        return await attempt(limitMs);
       } catch (error) {
-        const isUncertain = call.isUncertain === true;
+        const isUncertain = call?.isUncertain === true;
         if (this.closing.aborted && isUncertain) throw postgresError(error, true);
         if (!isDatabaseFailure(error)) throw error;
         const mayPass = isTransient(error) || (this.waitsForPrimary && isStandby(error));
@@ -143,7 +148,8 @@ export class PostgresClient {
     else countUser(this.pool, -1);
   }
 
-  async #attempt<A>(work: (query: Query) => Promise<A>, limitMs: number, call: PostgresCall): Promise<A> {
+  /** Runs work once. Rejects with the errors of `pg` as they are. */
+  async attempt<A>(work: (query: Query) => Promise<A>, limitMs: number, call: PostgresCall = {}): Promise<A> {
     const client = await this.#connect(limitMs);
     const query: Query = async (text, values = []) => {
       const answer = queryAsText(client, text, values);
@@ -202,6 +208,6 @@ function isDatabaseFailure(error: unknown): boolean {
   return !(error instanceof MemoirError);
 }
 
-function closedError(): MemoirError {
+export function closedError(): MemoirError {
   return new MemoirError('StoreClosed', 'the connection to PostgreSQL is closed');
 }

@@ -162,7 +162,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
 
   /** Returns false if the store is closing. */
   async #waitForNextUpdate(): Promise<boolean> {
-    await platform.wait(Math.min(UPDATE_MS_MAX, this.#parts.takeoverMs / RENEWALS), this.#closing);
+    await this.#parts.log.tick(Math.min(UPDATE_MS_MAX, this.#parts.takeoverMs / RENEWALS), this.#closing);
     return !this.#closing.aborted;
   }
 
