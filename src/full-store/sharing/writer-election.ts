@@ -113,11 +113,12 @@ export class WriterElection {
     const { log, plan } = this.#parts;
     const { signal } = this.#closed;
     const checkMs = plan.takeoverMs / CHECKS;
+    const heartbeat = () => (this.#isPrepared && log.writer === log.process ? log.nextHeartbeat() : undefined);
     let silentChecks = 0;
     let seen = '';
     while (!this.#isClosed()) {
       const before = platform.elapsed();
-      await log.tick(log.mayWrite ? plan.takeoverMs / HEARTBEATS : checkMs, signal);
+      await (log.mayWrite ? log.tick(plan.takeoverMs / HEARTBEATS, signal, heartbeat) : log.tick(checkMs, signal));
       if (this.#isClosed()) return;
       try {
         if (log.mayWrite) {

@@ -9,13 +9,15 @@ import { BlockPositions } from './block-positions.js';
 import { IndexUpdater } from './block-indexes/index-updater.js';
 import { BlockReader } from './block-reader.js';
 import { BlockRewrite } from './block-rewrite.js';
-import type { BlockStore } from './block-store.js';
+import type { BlockStore, IdleCall } from './block-store.js';
 import { ANY_PROCESS, HEADER_BYTES_MAX, isMarker, LogMoved, type Block } from './block.js';
 import { copiedError, copyChanges } from './log-copy.js';
 import { Warnings } from './warnings.js';
 
 /** The value with the newest request for a turn. */
 const TURN = 'turn';
+
+const encoder = new TextEncoder();
 
 export interface TurnRequest {
   /** Different for each request. */
@@ -172,7 +174,7 @@ export class BlockLog extends BlockReader implements ByteLog {
       entries: entries + bodies.length,
       bytes: bodies.reduce((sum, { length }) => sum + length, bytes),
     };
-    await this.#put({ ...changes, head, counted, schema: schema.fingerprint, endsTurn: this.onAppend() }, send);
+    await this.#put({ head, counted, schema: schema.fingerprint, endsTurn: this.onAppend(), ...changes }, send);
     this.syncs.record(platform.elapsed() - start);
   }
 
@@ -275,8 +277,14 @@ export class BlockLog extends BlockReader implements ByteLog {
 
   /** Shows the other processes that one is alive: by default, the present writer. */
   async sendHeartbeat(process = this.writer): Promise<void> {
+    const { name, value } = this.nextHeartbeat(process);
+    await this.#store.put(name, value);
+  }
+
+  /** The call that `sendHeartbeat` makes. */
+  nextHeartbeat(process = this.writer): IdleCall & { readonly kind: 'put' } {
     this.#hasHeartbeat ||= process === this.process;
-    await this.#store.put(heartbeatName(process), new TextEncoder().encode(platform.lineage()));
+    return { kind: 'put', name: heartbeatName(process), value: encoder.encode(platform.lineage()) };
   }
 
   /** The last heartbeat of a process. Each one is different. */
@@ -292,7 +300,7 @@ export class BlockLog extends BlockReader implements ByteLog {
 
   /** Asks the processes that append to let this one append, too. */
   async askForTurn(reservedMs = 0): Promise<void> {
-    await this.#store.put(TURN, new TextEncoder().encode(`${platform.lineage()} ${this.process} ${reservedMs}`));
+    await this.#store.put(TURN, encoder.encode(`${platform.lineage()} ${this.process} ${reservedMs}`));
   }
 
   async readTurnRequest(): Promise<TurnRequest | undefined> {

@@ -1,7 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { ConsumerPosition, PositionStore } from '../byte-log.js';
 import { decodePositions, encodePositions } from '../format/consumer-positions.js';
-import { isSameValue, type BlockStore } from './block-store.js';
+import { isSameValue, type BlockStore, type IdleCall } from './block-store.js';
 
 const NAME = 'consumers';
 
@@ -31,6 +31,8 @@ export function positionOf({ generation: _generation, lease: _lease, ...position
 export class BlockPositions implements PositionStore {
   readonly #store: BlockStore;
   readonly #generation: () => string | undefined;
+  /** Finds out whether the records are still those of the last `update`. Undefined unless that has only read them. */
+  idleCall: IdleCall | undefined;
 
   /**
    * @param store it needs `putIf` or `transaction` for changes
@@ -62,13 +64,17 @@ export class BlockPositions implements PositionStore {
    * @param change runs again if another process was first, and on its own result if an answer was lost
    */
   async update(change: (records: ConsumerRecords) => void): Promise<ConsumerRecords> {
+    this.idleCall = undefined;
     for (;;) {
       const before = await this.#store.get(NAME);
       const records = new Map(decode(before).map((record) => [record.name, record]));
       change(records);
-      if (before === undefined && records.size === 0) return records;
-      const after = encodePositions([...records.values()]);
-      if (isSameValue(before, after) || (await this.#putIf(after, before))) return records;
+      const after = before === undefined && records.size === 0 ? undefined : encodePositions([...records.values()]);
+      if (isSameValue(before, after)) {
+        this.idleCall = { kind: 'get', name: NAME, expected: before };
+        return records;
+      }
+      if (await this.#putIf(after!, before)) return records;
     }
   }
 

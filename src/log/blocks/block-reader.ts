@@ -7,7 +7,7 @@ import { isCompacted } from '../position.js';
 import { follows, isLost, lostBlockError, missingBlockError, readBlock, rewoundError } from './block-chain.js';
 import { LogIndexes } from './block-indexes/log-indexes.js';
 import { BlockLocator } from './block-locator.js';
-import type { BlockStore } from './block-store.js';
+import type { BlockStore, IdleCall } from './block-store.js';
 import { decodeBlock, firstOffset, type Block } from './block.js';
 import { decodeSchema, encodeSchema } from './stored-schema.js';
 import { BlockSnapshots } from './block-snapshots.js';
@@ -92,9 +92,9 @@ export class BlockReader implements ReadableLog {
     this.#locator = new BlockLocator(this.#store);
   }
 
-  /** Waits for the next round of periodic work, at most for its period. See `BlockStore.tick`. */
-  tick(periodMs: number, signal: Abort): Promise<void> {
-    return this.#store.tick?.(periodMs, signal) ?? platform.wait(periodMs, signal);
+  /** Waits for the next round of periodic work. See `BlockStore.tick`. */
+  tick(periodMs: number, signal: Abort, idleCall?: () => IdleCall | undefined): Promise<void> {
+    return this.#store.tick?.(periodMs, signal, idleCall) ?? platform.wait(periodMs, signal);
   }
 
   /** Marks this reader as outdated if the log has lost its newest block. */
@@ -255,8 +255,11 @@ export class BlockReader implements ReadableLog {
   /** A log that has lost its end sends no block until it has grown beyond it. */
   async #verifyWhileIdle(signal: AbortSignal): Promise<void> {
     for (;;) {
-      const { newest } = this;
-      await this.tick(VERIFY_MS, signal);
+      let { newest } = this;
+      await this.tick(VERIFY_MS, signal, () => {
+        ({ newest } = this);
+        return newest && { kind: 'matches', index: newest.index, expected: newest };
+      });
       if (signal.aborted) return;
       // `follow` meets the same failures of the database, and reports them.
       if (this.newest === newest) await this.verify().catch(() => undefined);

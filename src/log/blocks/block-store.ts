@@ -117,14 +117,23 @@ export interface BlockStore {
   /**
    * The wait between two rounds of periodic work, such as heartbeats. It resolves at the next multiple of the period on
    * a clock that several logs share, so that their calls can be sent together, or when the signal aborts.
+   *
+   * @param idleCall returns the only call of the round that is due; undefined if there is more to do. The store may make
+   *   that call itself, and wait for the next round if it has the expected result
    */
-  tick?(periodMs: number, signal: Abort): Promise<void>;
+  tick?(periodMs: number, signal: Abort, idleCall?: () => IdleCall | undefined): Promise<void>;
 
   /** Sets the callback for background errors, which no call rejects with. A store passes them to its `onError`. */
   onWarning?(tell: (warning: MemoirError) => void): void;
 
   close(): Promise<void>;
 }
+
+/** A call of a `BlockStore` that an idle log repeats, with the result that it expects. Its values are small. */
+export type IdleCall =
+  | { readonly kind: 'put'; readonly name: string; readonly value: Uint8Array }
+  | { readonly kind: 'get'; readonly name: string; readonly expected: Uint8Array | undefined }
+  | { readonly kind: 'matches'; readonly index: number; readonly expected: ExpectedBlock };
 
 /** The comparison of `putIf`. */
 export function isSameValue(found: Uint8Array | undefined, expected: Uint8Array | undefined): boolean {

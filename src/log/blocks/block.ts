@@ -56,7 +56,7 @@ export interface Block extends BlockHeader {
 const PREFIX_BYTES = 48;
 
 export function prefixOf(bytes: Uint8Array): Uint8Array {
-  return Uint8Array.from(bytes.subarray(0, PREFIX_BYTES));
+  return new Uint8Array(bytes.subarray(0, PREFIX_BYTES));
 }
 
 /** The room that the header and the lengths of bodies take at most. */
@@ -65,9 +65,11 @@ export const HEADER_BYTES_MAX = 4096;
 /** A checksum of what follows, the header as JSON, and the bodies with their lengths. */
 export function encodeBlock(block: Omit<Block, 'prefix'> & Partial<Block>): Uint8Array {
   const { id, bodies, prefix: _, ...header } = block;
-  const to = new ByteWriter(HEADER_BYTES_MAX + bodies.reduce((sum, { length }) => sum + length + 8, 0));
+  const text = JSON.stringify({ id, ...header });
+  // A character takes up to three bytes.
+  const to = new ByteWriter(16 + 3 * text.length + bodies.reduce((sum, { length }) => sum + length + 8, 0));
   to.at = 4;
-  to.string(JSON.stringify({ id, ...header }));
+  to.string(text);
   for (const body of bodies) to.counted(body);
   const { at } = to;
   to.at = 0;

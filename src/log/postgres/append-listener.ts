@@ -28,7 +28,8 @@ export interface AppendSubscriber {
  * followers poll without it.
  *
  * Each log has a channel of its own, on which every release announces its appends. PostgreSQL 15 compares each
- * notification with all channels of a session (`IsListeningOn` in src/backend/commands/async.c), so unused ones are left.
+ * notification with all channels of a session (`IsListeningOn` in src/backend/commands/async.c), so the
+ * session stops listening to a log that is closed.
  */
 export class AppendListener {
   readonly #pool: pg.Pool;

@@ -1,4 +1,5 @@
 import type { AppendSubscriber } from './append-listener.js';
+import { IdleWait, type IdleLog, type PostgresIdleCall } from './groups/idle-wait.js';
 import type { SharedPool } from './groups/shared-pool.js';
 import type { BlockPage, LogPlace } from './log-statements.js';
 
@@ -15,6 +16,7 @@ function idlePollMs(logs: number): number {
 
 export interface BlockPollerParts {
   readonly pool: SharedPool;
+  readonly idleLog: IdleLog;
   readonly place: LogPlace;
   /** @param isLikely whether there is reason to expect a block */
   readonly read: (from: number, isLikely: boolean) => Promise<BlockPage>;
@@ -33,7 +35,7 @@ export class BlockPoller implements AppendSubscriber {
   #isDue = false;
   #hasGap: boolean;
   #isStopped = false;
-  #endWait: (() => void) | undefined;
+  #waiting: IdleWait | undefined;
 
   constructor(from: number, parts: BlockPollerParts) {
     this.#next = from;
@@ -51,27 +53,28 @@ export class BlockPoller implements AppendSubscriber {
 
   onGap(): void {
     this.#hasGap = true;
-    this.#endWait?.();
+    this.#waiting?.end();
   }
 
   /** @param last the index of a block that exists, if one is known */
   wake(last = Infinity): void {
     if (last < this.#next) return;
     this.#isDue = true;
-    this.#endWait?.();
+    this.#waiting?.end();
   }
 
   /** Saves reading a block that this process has appended. */
   add(index: number, block: Uint8Array): void {
     if (index !== this.#next) return this.wake(index);
     this.#own = block;
-    this.#endWait?.();
+    // By then, the log has accepted the block, and need not decode it.
+    process.nextTick(() => this.#waiting?.end());
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#parts.pool.listener.remove(this);
-    this.#endWait?.();
+    this.#waiting?.end();
   }
 
   isStopped(): boolean {
@@ -112,12 +115,13 @@ export class BlockPoller implements AppendSubscriber {
   }
 
   #wait(ms: number): Promise<void> {
+    const { pool, idleLog } = this.#parts;
+    const idleCall = (): PostgresIdleCall | undefined => {
+      const idleMs = pool.listener.isListening ? SILENCE_MS : idlePollMs(pool.size);
+      return ms === idleMs ? { kind: 'reaches', index: this.#next } : undefined;
+    };
     return new Promise((resolve) => {
-      const cancel = this.#parts.pool.ticker.schedule(ms, resolve);
-      this.#endWait = () => {
-        cancel();
-        resolve();
-      };
+      this.#waiting = new IdleWait(idleLog, ms, idleCall, resolve);
     });
   }
 }

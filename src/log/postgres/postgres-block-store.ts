@@ -1,7 +1,7 @@
 import { onAbort, type Abort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import type { BlockRange, BlockStore, ExpectedBlock, Slice } from '../blocks/block-store.js';
+import type { BlockRange, BlockStore, ExpectedBlock, IdleCall, Slice } from '../blocks/block-store.js';
 import { Warnings } from '../blocks/warnings.js';
 import type { LogCaps } from '../byte-log.js';
 import { BlockPoller } from './block-poller.js';
@@ -12,6 +12,7 @@ import {
   type AppendAnswer,
   type AppendRequest,
 } from './groups/group-writes.js';
+import { IdleWait, type IdleLog } from './groups/idle-wait.js';
 import { SharedPool, type SharedTables } from './groups/shared-pool.js';
 import { BLOCKS_AT_ONCE, LogStatements, type BlockPage, type LogPlace } from './log-statements.js';
 import { PostgresClient, type PostgresCall, type Query } from './postgres-client.js';
@@ -43,6 +44,7 @@ export class PostgresBlockStore implements BlockStore {
   readonly #statements: LogStatements;
   readonly #pool: SharedPool;
   readonly #shared: SharedTables;
+  readonly #idleLog: IdleLog;
   readonly #pollers = new Set<BlockPoller>();
   readonly #warnings = new Warnings();
   #preloaded: PreloadedLog | undefined;
@@ -55,6 +57,7 @@ export class PostgresBlockStore implements BlockStore {
     this.#client = client;
     this.#pool = SharedPool.of(client.pool);
     this.#shared = shared;
+    this.#idleLog = { name, client, shared, ticker: this.#pool.ticker };
     this.#place = { ...tables, name, channel: channelOf(tables, name), sender: platform.lineage() };
     this.#statements = new LogStatements((text, values) => this.#live().query(text, values), this.#place);
   }
@@ -93,8 +96,15 @@ export class PostgresBlockStore implements BlockStore {
     return () => void this.#live();
   }
 
-  tick(periodMs: number, signal: Abort): Promise<void> {
-    return this.#pool.ticker.wait(periodMs, signal);
+  tick(periodMs: number, signal: Abort, idleCall: () => IdleCall | undefined = () => undefined): Promise<void> {
+    return new Promise((resolve) => {
+      if (signal.aborted) return resolve();
+      const stopListening = onAbort(signal, () => wait.end());
+      const wait = new IdleWait(this.#idleLog, periodMs, idleCall, () => {
+        stopListening();
+        resolve();
+      });
+    });
   }
 
   async append(index: number, block: Uint8Array, previous?: ExpectedBlock): Promise<Uint8Array | undefined> {
@@ -157,6 +167,7 @@ export class PostgresBlockStore implements BlockStore {
     if (signal.aborted || closing.aborted) return;
     const poller = new BlockPoller(from, {
       pool: this.#pool,
+      idleLog: this.#idleLog,
       place: this.#place,
       read: (next, isLikely) => this.#poll(next, isLikely),
       onError: (cause) => this.#warnings.add(listenError(cause)),

@@ -106,6 +106,11 @@ export class PostgresClient {
     countUser(this.pool, 1);
   }
 
+  /** The time limit of a first attempt. */
+  get firstLimitMs(): number {
+    return this.timeoutMs * FIRST_SHARE;
+  }
+
   /**
    * Runs work on one connection.
    *
@@ -119,7 +124,7 @@ export class PostgresClient {
   /** Makes attempts, each with a time limit, until one succeeds or the failure is final. Fails as `run` does. */
   async repeat<A>(attempt: (limitMs: number) => Promise<A>, call?: PostgresCall): Promise<A> {
     const deadline = platform.elapsed() + this.timeoutMs;
-    let limitMs = this.timeoutMs * FIRST_SHARE;
+    let limitMs = this.firstLimitMs;
     for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(WAIT_MS_MAX, 2 * waitMs)) {
       try {
         return await attempt(limitMs);

@@ -8,6 +8,7 @@
 import { copyGraph } from '../../../codecs/values/copy-graph.js';
 import type { BlockLog } from '../../../log/blocks/block-log.js';
 import { positionOf, type ConsumerRecord, type ConsumerRecords } from '../../../log/blocks/block-positions.js';
+import type { IdleCall } from '../../../log/blocks/block-store.js';
 import type { ConsumerPosition, ConsumerStatus } from '../../../log/byte-log.js';
 import type { AnyStreamOptions } from '../../../log/streams/streams.js';
 import { Cancellation } from '../../../platform/abort.js';
@@ -73,7 +74,9 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
 
   /** Call when the store is open. Keeps the records up to date until it closes. */
   async run(): Promise<void> {
-    while (await this.#waitForNextUpdate()) await this.#save();
+    const idleCall = (): IdleCall | undefined =>
+      this.#leases.size === 0 ? this.#parts.log.positions!.idleCall : undefined;
+    while (await this.#waitForNextUpdate(idleCall)) await this.#save();
   }
 
   list(): readonly ConsumerPosition[] {
@@ -161,8 +164,8 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
   }
 
   /** Returns false if the store is closing. */
-  async #waitForNextUpdate(): Promise<boolean> {
-    await this.#parts.log.tick(Math.min(UPDATE_MS_MAX, this.#parts.takeoverMs / RENEWALS), this.#closing);
+  async #waitForNextUpdate(idleCall?: () => IdleCall | undefined): Promise<boolean> {
+    await this.#parts.log.tick(Math.min(UPDATE_MS_MAX, this.#parts.takeoverMs / RENEWALS), this.#closing, idleCall);
     return !this.#closing.aborted;
   }
 

@@ -14,6 +14,8 @@ const STATEMENTS_MAX = 2;
 export interface GroupStatement<R, A> {
   /** Whether a call runs alone if no other one is waiting. */
   readonly skipsSingle?: boolean;
+  /** From this number of calls on, an idle queue sends two halves, so that the server and the process overlap. */
+  readonly splitFrom?: number;
   /** How much of a statement a request takes, between 0 and 1. */
   shareOf(request: R): number;
   /** Returns an answer for each request; undefined for those that it has skipped. */
@@ -64,6 +66,13 @@ export class CallQueue<R, A> {
     }, call);
   }
 
+  /** Makes one attempt as part of a group. The answer is undefined if the call is skipped or fails. */
+  tryOnce(caller: PostgresClient, request: R, resolve: (answer: A | undefined) => void): void {
+    const reject = (): void => resolve(undefined);
+    this.#waiting.push({ request, caller, limitMs: caller.firstLimitMs, call: undefined, resolve, reject });
+    this.#schedule();
+  }
+
   /** Rejects the calls of a log that is closed. */
   cancel(caller: PostgresClient): void {
     const isOwn = (one: QueuedCall<R, A>): boolean => one.caller === caller;
@@ -92,8 +101,11 @@ export class CallQueue<R, A> {
   }
 
   #takeGroup(): readonly QueuedCall<R, A>[] {
+    const { length } = this.#waiting;
+    const isSplit = this.#running.size === 0 && length >= (this.#statement.splitFrom ?? Infinity);
+    const countMax = isSplit ? length / 2 : length;
     let count = 0;
-    for (let share = 0; share < 1 && count < this.#waiting.length; count++)
+    for (let share = 0; share < 1 && count < countMax; count++)
       share += this.#statement.shareOf(this.#waiting[count]!.request);
     return this.#waiting.splice(0, count);
   }

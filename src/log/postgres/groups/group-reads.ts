@@ -1,7 +1,7 @@
 import type { ExpectedBlock } from '../../blocks/block-store.js';
 import { bytesOf, timelineOf } from '../log-statements.js';
 import type { LogTables } from '../postgres-tables.js';
-import { byteaArray } from './bytea-array.js';
+import { byteaArray, unnest } from './array-parameters.js';
 import type { GroupStatement } from './call-queue.js';
 
 /** An idle store makes three requests at each tick. */
@@ -24,13 +24,14 @@ export type ReadAnswer = Uint8Array | boolean;
 export function groupReads({ blocks, values }: LogTables): GroupStatement<ReadRequest, ReadAnswer> {
   // With `limit`, each subquery stays a lookup by the primary key. A join could be planned as a scan.
   const text = `select 'get', place, case when length(value) <= ${VALUE_BYTES} then encode(value, 'base64') end
-      from unnest($1::text[], $2::text[]) with ordinality r (log, name, place),
+      from ${unnest('$1::text[]', '$2::text[]')} with ordinality r (log, name, place),
         lateral (select value from ${values} where log = r.log and name = r.name limit 1) found
     union all select 'matches', place, null
-      from unnest($3::text[], $4::bigint[], $5::bytea[]) with ordinality r (log, index, prefix, place)
+      from ${unnest('$3::text[]', '$4::bigint[]', '$5::bytea[]')} with ordinality r (log, index, prefix, place)
       where prefix is distinct from
         (select substring(block for length(prefix)) from ${blocks} where log = r.log and index = r.index)
-    union all select 'reaches', place, null from unnest($6::text[], $7::bigint[]) with ordinality r (log, index, place),
+    union all select 'reaches', place, null
+      from ${unnest('$6::text[]', '$7::bigint[]')} with ordinality r (log, index, place),
       lateral (select from ${blocks} where log = r.log and index >= r.index order by index limit 1) found
     union all select 'timeline', 0, ${timelineOf('$8')}`;
   return {

@@ -1,8 +1,8 @@
-// The rows of each log are found by subqueries, which are lookups by the primary key. A join could be planned as a scan.
+// Rows are found by subqueries, which are lookups by the primary key. A join could be planned as a scan.
 import type { ExpectedBlock } from '../../blocks/block-store.js';
 import { lockTimeout, timelineOf, type LogPlace } from '../log-statements.js';
 import { LOCK_MS, type LogTables } from '../postgres-tables.js';
-import { byteaArray } from './bytea-array.js';
+import { byteaArray, unnest } from './array-parameters.js';
 import type { GroupStatement } from './call-queue.js';
 
 /** Larger blocks and values have statements of their own. */
@@ -43,7 +43,8 @@ export function groupAppends({ blocks }: LogTables): GroupStatement<AppendReques
   // The index is looked up because `on conflict` would wait for an erasure that is replacing the block there.
   const text = `with added as (
       insert into ${blocks} (log, index, block) select log, index, block
-      from unnest($1::text[], $2::bigint[], $3::bytea[], $4::bytea[], $5::text[]) a (log, index, block, prefix, timeline)
+      from unnest($1::text[], $2::bigint[], $3::bytea[], $4::bytea[], $5::text[])
+        a (log, index, block, prefix, timeline)
       where (select ${lockTimeout(INSERT_LOCK_MS)}) and (timeline is null or timeline = (select ${timelineOf('$6')}))
         and (select true from ${blocks} where log = a.log and index = a.index) is null
         and prefix = (select substring(block for length(prefix)) from ${blocks}
@@ -52,6 +53,7 @@ export function groupAppends({ blocks }: LogTables): GroupStatement<AppendReques
     select array_to_string(array_agg(place), ','), count(pg_notify(($7::text[])[place], ($8::text[])[place])),
       ${lockTimeout(LOCK_MS)} from added`;
   return {
+    splitFrom: 40,
     shareOf: ({ block }) => Math.max(1 / APPENDS_MAX, block.length / APPEND_BYTES),
     async run(query, requests) {
       const sent = firstOfEach(requests, ({ place }) => place.name);
@@ -82,7 +84,7 @@ export function groupPuts({ values }: LogTables): GroupStatement<PutRequest, tru
   const present = `from ${values} where log = p.log and name = p.name`;
   const text = `with given as (
       select *, coalesce((select true ${present} for update skip locked), (select false ${present}), true) as is_free
-      from unnest($1::text[], $2::text[], $3::bytea[]) with ordinality p (log, name, value, place)
+      from ${unnest('$1::text[]', '$2::text[]', '$3::bytea[]')} with ordinality p (log, name, value, place)
       where (select ${lockTimeout(INSERT_LOCK_MS)})),
     stored as (
       insert into ${values} (log, name, value) select log, name, value from given where is_free

@@ -1,4 +1,3 @@
-import type { Abort } from '../../../platform/abort.js';
 import { detached } from '../../../platform/async-context.js';
 import { platform } from '../../../platform/platform.js';
 
@@ -25,20 +24,6 @@ export class Ticker {
       clearTimeout(timer);
       this.#ticks.delete(due);
     };
-  }
-
-  /** Resolves at the next multiple of a period, or when the signal aborts. */
-  wait(periodMs: number, signal: Abort): Promise<void> {
-    return new Promise((resolve) => {
-      if (signal.aborted) return resolve();
-      const end = (): void => {
-        cancel();
-        signal.removeEventListener?.('abort', end);
-        resolve();
-      };
-      const cancel = this.schedule(periodMs, end);
-      signal.addEventListener('abort', end);
-    });
   }
 
   #start(due: number): Tick {
