@@ -118,8 +118,8 @@ export interface BlockStore {
    * The wait between two rounds of periodic work, such as heartbeats. It resolves at the next multiple of the period on
    * a clock that several logs share, so that their calls can be sent together, or when the signal aborts.
    *
-   * @param idleCall returns the only call of the round that is due; undefined if there is more to do. The store may make
-   *   that call itself, and wait for the next round if it has the expected result
+   * @param idleCall returns the only call of the round that is due; undefined if there is more to do. The store may
+   *   make that call itself, and wait for the next round if it has the expected result
    */
   tick?(periodMs: number, signal: Abort, idleCall?: () => IdleCall | undefined): Promise<void>;
 

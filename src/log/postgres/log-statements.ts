@@ -196,7 +196,8 @@ export class LogStatements implements BlockTransaction {
 
   async put(name: string, value: Uint8Array): Promise<void> {
     await this.#query(
-      `insert into ${this.#place.values} (log, name, value) select $1::text, $2::text, $3::bytea where ${lockTimeout(this.#lockMs)}
+      `insert into ${this.#place.values} (log, name, value) select $1::text, $2::text, $3::bytea
+        where ${lockTimeout(this.#lockMs)}
         on conflict (log, name) do update set value = excluded.value`,
       [this.#place.name, name, value],
     );
@@ -205,8 +206,8 @@ export class LogStatements implements BlockTransaction {
   /** An `update` that has waited for another one checks its condition again: see "Read Committed" in the manual. */
   async putIf(name: string, value: Uint8Array, expected: Uint8Array | undefined): Promise<boolean> {
     const { values, name: log } = this.#place;
-    const insert = `insert into ${values} (log, name, value) select $1::text, $2::text, $3::bytea where ${lockTimeout(this.#lockMs)}
-      on conflict do nothing returning 1`;
+    const insert = `insert into ${values} (log, name, value) select $1::text, $2::text, $3::bytea
+      where ${lockTimeout(this.#lockMs)} on conflict do nothing returning 1`;
     const update = `update ${values} set value = $3
       where ${lockTimeout(this.#lockMs)} and log = $1 and name = $2 and value = $4 returning 1`;
     if (expected === undefined) return (await this.#query(insert, [log, name, value])).length > 0;

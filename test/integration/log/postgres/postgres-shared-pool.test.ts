@@ -225,7 +225,8 @@ describe('appends that wait', () => {
     await Promise.all([...locked, ...free].map((store) => write(store, 2)));
     const eraser = await session();
     await eraser.query(`begin;
-      insert into memoir_blocks select log, 3, 'erasure' from memoir_blocks where log like 'locked%' and index = 2 for key share;
+      insert into memoir_blocks select log, 3, 'erasure' from memoir_blocks
+        where log like 'locked%' and index = 2 for key share;
       delete from memoir_values where log like 'locked%'`);
     const waiting = Promise.all(locked.map((store) => write(store, 3)));
     // If each attempt held a connection for two seconds, the test would time out.
@@ -234,4 +235,22 @@ describe('appends that wait', () => {
     await waiting;
     for (const store of locked) expect(await store.get('value')).toEqual(bytesOf('3'));
   });
+});
+
+it('goes on with all stores, their heartbeats and the listener after a crash of the server', async () => {
+  const pool = createPool();
+  const all = await many('crash', 45, (name) => open(pool, name));
+  const writing = all.map(async ({ add, store }) => {
+    for (let i = 0; i < 10; i++) await add(`${i}`);
+    return [...store.now().notes.scan()].length;
+  });
+  await all[0]!.store.waitFor(3);
+  await server.kill();
+  await sleep(1100);
+  await server.restart();
+  expect(await Promise.all(writing)).toEqual(all.map(() => 10));
+  const heartbeats = "from memoir_values where log like 'crash%' and name like 'heartbeats/%'";
+  await sql(server.url, `delete ${heartbeats}`);
+  await server.until(`(select count(*) ${heartbeats}) = 45 and exists (select ${LISTENERS})`);
+  expect(all.flatMap(({ errors }) => errors)).toEqual([]);
 });
