@@ -1,0 +1,84 @@
+import type { LogPlan } from '../log/byte-log.js';
+
+/** Where many stores are kept: the result of `fileLogs` or `postgresLogs`. */
+export interface StoreLogs<IsShared extends boolean = boolean> {
+  /** Whether several processes can use them. */
+  readonly isShared: IsShared;
+  /** For `openStores`. The catalog is internal, and can change in any release. */
+  open(): Promise<Catalog>;
+}
+
+/**
+ * Knows which stores exist, which process owns each open one, and when each closed one must wake up. A store that was
+ * claimed by a process which has died is due at once.
+ *
+ * Callers pass checked names, have at most one claim for a name, and do not claim and release it at the same time.
+ */
+export interface Catalog {
+  /** How often `poll` must be called, in ms. */
+  readonly pollMs: number;
+  has(name: string): Promise<boolean>;
+  /** The names above `after`, in the order of their UTF-8 bytes. */
+  list(after: string): AsyncIterable<string>;
+  /** Returns false if the store exists. @throws (rejects) `LogLocked` while one of this name is being deleted */
+  create(name: string): Promise<boolean>;
+  /**
+   * Records that this process opens a store, or says where to forward its requests. Claiming it again replaces the
+   * earlier claim. Undefined if there is no such store.
+   */
+  claim(name: string, forwarding: Forwarding): Promise<Claim | Elsewhere | undefined>;
+  /** Claims a store only if it has no owner, and is due at this time. */
+  claimDue(name: string, time: number): Promise<Claim | undefined>;
+  /** From now on, the store does not exist for callers, also after a crash. Returns false if there is none. */
+  markDeleted(name: string): Promise<boolean>;
+  /** Removes the data of a store that is marked. Returns false if a process still has it open. */
+  purge(name: string): Promise<boolean>;
+  /** Renews the claims of this process, and finds work. One call at a time. */
+  poll(request: PollRequest): Promise<PollResult>;
+  /** Tells other processes to forward no more requests to this one. */
+  withdraw(): Promise<void>;
+  /** Another process that accepts requests, as of the last poll. Also works after `close`. */
+  peer(): Elsewhere | undefined;
+  close(): Promise<void>;
+}
+
+/**
+ * Where a request may be sent instead of opening the store here. `owner`: to the process that owns it. `anywhere`: also
+ * to a process with room, if the store has no owner and this process is full.
+ */
+export type Forwarding = 'never' | 'owner' | 'anywhere';
+
+export interface Elsewhere {
+  readonly address: string;
+}
+
+/** The record that this process has a store open. */
+export interface Claim {
+  /** Differs for a store that another process has deleted and created again. */
+  readonly id: string;
+  readonly log: LogPlan;
+  /** False for a guest, which reads and writes, but leaves effects and requests to the owner. */
+  readonly isOwner: boolean;
+  /** False if other processes may take this one for dead. The store must then be claimed again. */
+  isValid(): boolean;
+  /** Call when the store is closed. @param wakeAt when it must be open again, in ms since 1970; Infinity for never */
+  release(wakeAt: number): Promise<void>;
+}
+
+export interface PollRequest {
+  /** Whether this process wants more stores. */
+  readonly hasRoom: boolean;
+  /** Asks for up to `limit` stores that are due at this time. */
+  readonly time: number;
+  readonly limit: number;
+  /** The stores in which this process is a guest. */
+  readonly guestIn: readonly string[];
+}
+
+export interface PollResult {
+  readonly due: readonly string[];
+  /** Those of `guestIn` that have no owner any more. */
+  readonly ownerless: readonly string[];
+  /** Stores that are marked as deleted, and not purged yet. */
+  readonly deleted: readonly string[];
+}
