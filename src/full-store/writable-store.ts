@@ -43,6 +43,9 @@ import { reportStrandedTimers } from '../features/timers/stranded-timers.js';
 import { TimerRunner } from '../features/timers/timer-runner.js';
 import type { FiredTimers } from '../features/timers/timer-types.js';
 
+/** The key of a method that returns the parts of a store, for `openStores`. */
+export const STORE_PARTS = Symbol('parts');
+
 export interface WritableStoreParts extends Omit<StoreReaderParts, 'close'> {
   /** How the store commits. */
   readonly writer: FullWriter;
@@ -108,6 +111,10 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   /** The type of the result depends on the options: see `MergeMethod`. */
   async merge(fork: { readonly origin: Position }, options: object = {}): Promise<never> {
     return mergeFork(this.#parts, this.#writer, fork, options) as Promise<never>;
+  }
+
+  [STORE_PARTS](): Pick<WritableStoreParts, 'parts' | 'effects'> {
+    return { parts: this.#parts, effects: this.#effects };
   }
 
   /** For `undoStacks`. */

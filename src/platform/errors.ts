@@ -57,6 +57,7 @@ export interface ErrorFields {
     | 'QueryInvalid'
     | 'QueryTooLarge'
     | 'IdReused'
+    | 'StoreNotFound'
     | 'ReleaseTooOld';
   readonly table?: string;
   /** The name of the index; `primaryKey` for the primary key. */

@@ -44,7 +44,7 @@ export interface Catalog {
 
 /**
  * Where a request may be sent instead of opening the store here. `owner`: to the process that owns it. `anywhere`: also
- * to a process with room, if the store has no owner and this process is full.
+ * to a process with room, if the store has no owner.
  */
 export type Forwarding = 'never' | 'owner' | 'anywhere';
 

@@ -61,6 +61,11 @@ export class EffectRunner {
     this.#parts = parts;
   }
 
+  /** Whether a handler is running, or about to. */
+  get isDelivering(): boolean {
+    return this.#runs.size > 0 || (this.#isScheduled && !this.#queue.isIdle);
+  }
+
   /**
    * Begins what is due in another turn of the event loop: not inside the transaction that made it due, and not before
    * the program has the store that it opens, which its handlers may use. Other work gets turns in between.
@@ -173,7 +178,9 @@ export class EffectRunner {
     }
     try {
       const { at, meta } = row;
-      await definition.handlers.get(event.type)!(event, { key, signal, attempt, at, meta: cloneData(meta) });
+      const { store } = reader.outbox;
+      const context = { key, signal, attempt, at, meta: cloneData(meta), ...(store !== undefined && { store }) };
+      await definition.handlers.get(event.type)!(event, context);
       return undefined;
     } catch (error) {
       return { error, isFinal: false };

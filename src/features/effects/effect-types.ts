@@ -16,6 +16,8 @@ export interface EffectContext {
   readonly at: number;
   /** The metadata of the batch that has the event. */
   readonly meta: Meta;
+  /** The name of the store, if it was opened by `openStores`. */
+  readonly store?: string;
 }
 
 /** The retry policy for an effect handler that throws or rejects: exponential backoff with jitter. */

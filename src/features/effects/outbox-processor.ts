@@ -68,6 +68,18 @@ export class OutboxProcessor implements Listener {
     parts.feed.add(this);
   }
 
+  get isDelivering(): boolean {
+    return this.#effects.some(({ runner }) => runner.isDelivering);
+  }
+
+  /** Whether there are deliveries that need no operator: those that are not parked, and do not wait for `resume`. */
+  get hasWork(): boolean {
+    return this.#effects.some(({ name, catchUp }) => {
+      const { isIdle, left } = this.#reader.queueOf(name);
+      return (!isIdle || left > 0 || catchUp.missedFrom < Infinity) && this.#reader.formerLog(name) === undefined;
+    });
+  }
+
   /** Starts or stops running the effects in this process. */
   setActive(isActive: boolean): void {
     if (isActive === this.#isActive) return;

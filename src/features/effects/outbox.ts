@@ -24,6 +24,8 @@ export class Outbox {
   readonly tables: ReadonlySet<string> = new Set([EFFECTS_TABLE, DELIVERIES_TABLE]);
   /** The id of this process, if several write to the log. Then one of them runs an effect. */
   process: string | undefined;
+  /** The name of the store, if it is one of many. Their batches can have equal ids, so keys begin with it. */
+  store: string | undefined;
   /** The names of the effects that handle an event type. */
   readonly #byType = new Map<string, string[]>();
   readonly #skipped = new WeakSet<OpenTransaction>();
@@ -91,7 +93,8 @@ export class Outbox {
   #add(tx: OpenTransaction, { id, offset, at, meta }: Origin, effect: string, event: AnyEvent, place: number): void {
     this.register(tx, effect);
     const version = this.events.get(event.type)!.migrations.length + 1;
-    const key = deliveryKey(effect, id, at, place);
+    const prefix = this.store === undefined ? '' : `${encodeURIComponent(this.store)}:`;
+    const key = prefix + deliveryKey(effect, id, at, place);
     const row = { key, effect, offset, place, at, meta, version, parked: undefined, ...event };
     tx.writer(DELIVERIES_TABLE).insert(row satisfies Record<keyof DeliveryRow, unknown>);
   }

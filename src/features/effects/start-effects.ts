@@ -10,8 +10,11 @@ import { EffectLease } from './effect-lease.js';
 
 interface Sharing {
   readonly log: BlockLog;
-  /** The command line sets `runsEffects`: it writes as a process of the program's release, but delivers nothing. */
-  readonly plan: SharedLogPlan & { readonly runsEffects?: false };
+  /**
+   * The command line sets `runsEffects` to false: it writes as a process of the program's release, but delivers
+   * nothing. With `manual`, whoever opens the store says when this process runs them.
+   */
+  readonly plan: SharedLogPlan & { readonly runsEffects?: false | 'manual' };
   /** Tells whether this process writes. */
   readonly election: { readonly changes: Observable<{ readonly role: string }> };
 }
@@ -35,6 +38,7 @@ export function startSharedEffects(
 ): OutboxProcessor | undefined {
   const { outbox: reader } = parts;
   if (reader === undefined || plan.runsEffects === false) return undefined;
+  if (plan.runsEffects === 'manual') return startEffects(parts, writer, false);
   const isShared = plan.writers === 'many';
   if (isShared) reader.outbox.process = log.process;
   const effects = startEffects(parts, writer, false)!;

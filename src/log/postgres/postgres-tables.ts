@@ -68,7 +68,7 @@ export async function openTables(client: PostgresClient, given: string | undefin
   return tables;
 }
 
-async function defaultSchema(client: PostgresClient): Promise<string> {
+export async function defaultSchema(client: PostgresClient): Promise<string> {
   const [[schema]] = (await client.query(`select coalesce(
     (select nspname from pg_class join pg_namespace n on n.oid = relnamespace
       where pg_class.oid = to_regclass('memoir_blocks')),

@@ -1,0 +1,1 @@
+export { postgresLogs, type PostgresLogsOptions } from '../stores/postgres/postgres-logs.js';

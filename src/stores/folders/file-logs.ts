@@ -1,0 +1,34 @@
+import { resolve } from 'node:path';
+import { fileLog, type FileLogOptions } from '../../log/file/file-log.js';
+import { checkOptions } from '../../platform/errors.js';
+import type { StoreLogs } from '../catalog.js';
+import { FolderCatalog } from './folder-catalog.js';
+
+const OPTIONS = ['dir', 'fsync', 'blockingWrites', 'segmentBytes', 'codec', 'keep', 'snapshotEvery', 'isCopy'];
+
+/** Options of `fileLogs`: the root folder, and those of `fileLog` for each store. */
+export interface FileLogsOptions extends Omit<FileLogOptions, 'takeOver' | 'onRead' | 'host'> {
+  /** The folder for all stores, created if it does not exist. One process at a time can use it. */
+  readonly dir: string;
+  /** As in `fileLog`. Default: false, so that no store waits while another one writes. */
+  readonly blockingWrites?: boolean;
+}
+
+/**
+ * Keeps each of many stores in a folder of its own, for the option `logs` of `openStores`.
+ *
+ * @throws `OptionInvalid`
+ * @example
+ * ```ts
+ * import { fileLogs } from 'memoir/stores';
+ *
+ * export const logs = fileLogs({ dir: 'data/teams' });
+ * ```
+ */
+export function fileLogs(options: FileLogsOptions): StoreLogs<false> {
+  checkOptions('fileLogs', options, OPTIONS);
+  const ofLog = { blockingWrites: false, ...options };
+  // `fileLog` checks the values.
+  const root = resolve(fileLog(ofLog).dir);
+  return { isShared: false, open: () => FolderCatalog.open({ root, logIn: (dir) => fileLog({ ...ofLog, dir }) }) };
+}

@@ -1,0 +1,66 @@
+import { readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { hasCode, type Disk } from '../../log/file/host/disk.js';
+import { fromFileName, toFileName } from './folder-names.js';
+
+/** The wake-up times of stores, as empty files named `<store>.<time in base 36>`, so that one listing reads all. */
+export class WakeFiles {
+  readonly #dir: string;
+  readonly #disk: Disk;
+  readonly #times = new Map<string, number>();
+
+  constructor(dir: string, disk: Disk) {
+    this.#dir = dir;
+    this.#disk = disk;
+  }
+
+  async load(): Promise<void> {
+    for (const file of await readdir(this.#dir)) {
+      const [, fileName = '', digits = ''] = /^(.+)\.([\da-z]+)$/.exec(file) ?? [];
+      const name = fromFileName(fileName);
+      if (name === undefined) continue;
+      const times = [Number.parseInt(digits, 36), this.get(name)];
+      this.#times.set(name, Math.min(...times));
+      // A copy over an older copy has two files for one store.
+      if (Math.max(...times) < Infinity) await rm(this.#pathOf(name, Math.max(...times)), { force: true });
+    }
+  }
+
+  get(name: string): number {
+    return this.#times.get(name) ?? Infinity;
+  }
+
+  /** The stores that are due at a time, earliest first. */
+  due(time: number): readonly string[] {
+    const due: string[] = [];
+    this.#times.forEach((at, name) => at <= time && due.push(name));
+    return due.sort((a, b) => this.get(a) - this.get(b));
+  }
+
+  /** Only an earlier time is synced: if a crash undoes a later one, the store just wakes up too soon. */
+  async set(name: string, at: number): Promise<void> {
+    const time = at > Number.MAX_SAFE_INTEGER ? Infinity : Math.max(0, Math.floor(at));
+    const before = this.get(name);
+    if (time === before) return;
+    const [from, to] = [this.#pathOf(name, before), this.#pathOf(name, time)];
+    if (time === Infinity) await rm(from, { force: true });
+    else if (before === Infinity || !(await renameIfExists(from, to))) await writeFile(to, '');
+    if (time < before) await this.#disk.syncDir(this.#dir);
+    if (time === Infinity) this.#times.delete(name);
+    else this.#times.set(name, time);
+  }
+
+  #pathOf(name: string, time: number): string {
+    return join(this.#dir, `${toFileName(name)}.${time.toString(36)}`);
+  }
+}
+
+async function renameIfExists(from: string, to: string): Promise<boolean> {
+  try {
+    await rename(from, to);
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,137 @@
+import { createStore } from '../full-store/create-store.js';
+import { checkOptions, MemoirError, show } from '../platform/errors.js';
+import { platform } from '../platform/platform.js';
+import { CatalogPoller } from './catalog-poller.js';
+import type { Catalog, Elsewhere } from './catalog.js';
+import { HOSTING, type Hold, type HostedStore, type Hosting, type ReachOptions } from './hosting.js';
+import { StoreCache } from './store-cache.js';
+import { beingDeletedError, checkStoreName } from './store-names.js';
+import type { StoresSettings } from './stores-settings.js';
+import type { Stores, StoresStats, UseOptions } from './stores-types.js';
+
+/** How long `delete` waits for the callers of a store, and the longest pause between two looks, in ms. */
+const DELETE_MS = 30_000;
+const DELETE_PAUSE_MS = 200;
+
+/** The result of `openStores`. */
+export class NamedStores implements Stores<HostedStore> {
+  readonly [HOSTING]: Hosting;
+  readonly #catalog: Catalog;
+  readonly #settings: StoresSettings;
+  readonly #cache: StoreCache;
+  readonly #poller: CatalogPoller;
+  /** Calls of the catalog that `close` waits for. */
+  readonly #calls = new Set<Promise<unknown>>();
+  #closed: Promise<void> | undefined;
+
+  constructor(catalog: Catalog, settings: StoresSettings) {
+    const cache = new StoreCache(catalog, settings);
+    this.#catalog = catalog;
+    this.#settings = settings;
+    this.#cache = cache;
+    this.#poller = new CatalogPoller(catalog, cache, settings);
+    this[HOSTING] = {
+      reach: (name, options) => this.#reach(name, options),
+      openStores: () => cache.openSlots.map(({ name, resident }) => [name, resident!.store]),
+      onClosing(listener) {
+        cache.closingListeners.add(listener);
+        return () => void cache.closingListeners.delete(listener);
+      },
+      createBlank: () => createStore(settings.inMemory),
+    };
+  }
+
+  async use<A>(name: string, work: (store: HostedStore) => A, options?: UseOptions): Promise<Awaited<A>> {
+    if (typeof work !== 'function')
+      throw new MemoirError('OptionInvalid', `use needs a function of the store, got ${show(work)}`);
+    const hold = await this.hold(name, options);
+    try {
+      return await work(hold.store);
+    } finally {
+      hold.release();
+    }
+  }
+
+  async hold(name: string, options: UseOptions = {}): Promise<Hold> {
+    checkOptions('use', options, ['create']);
+    const { create = false } = options;
+    if (typeof create !== 'boolean')
+      throw new MemoirError('OptionInvalid', `create must be true or false, got ${show(create)}`, { path: 'create' });
+    return this.#reach(name, { create, forwarding: 'never' }) as Promise<Hold>;
+  }
+
+  create(name: string): Promise<boolean> {
+    return this.#call(name, () => this.#catalog.create(name));
+  }
+
+  has(name: string): Promise<boolean> {
+    return this.#call(name, () => this.#catalog.has(name));
+  }
+
+  async *list(options: { readonly after?: string | undefined } = {}): AsyncIterable<string> {
+    checkOptions('list', options, ['after']);
+    const { after = '' } = options;
+    if (after !== '') checkStoreName(after);
+    this.#checkOpen();
+    yield* this.#catalog.list(after);
+  }
+
+  delete(name: string): Promise<boolean> {
+    return this.#call(name, async () => {
+      if (!(await this.#catalog.markDeleted(name))) return false;
+      const slot = this.#cache.find(name);
+      slot?.end('deleted');
+      const deadline = platform.elapsed() + DELETE_MS;
+      for (let ms = 1; slot?.isEmpty === false || !(await this.#catalog.purge(name)); ms *= 2) {
+        if (platform.elapsed() > deadline) throw beingDeletedError(name);
+        await platform.wait(Math.min(ms, DELETE_PAUSE_MS));
+      }
+      return true;
+    });
+  }
+
+  stats(): StoresStats {
+    return this.#cache.stats();
+  }
+
+  close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    this.#poller.stopWaking();
+    await this.#catalog.withdraw().catch(this.#settings.report);
+    await this.#cache.close();
+    await Promise.allSettled(this.#calls);
+    await this.#poller.close();
+    await this.#catalog.close();
+  }
+
+  async #reach(name: string, options: ReachOptions): Promise<Hold | Elsewhere> {
+    checkStoreName(name);
+    const { forwarding } = options;
+    const peer = this.#closed !== undefined && forwarding !== 'never' ? this.#catalog.peer() : undefined;
+    if (peer !== undefined) return peer;
+    this.#checkOpen();
+    const staysHere = forwarding === 'anywhere' && this.#cache.hasRoom;
+    return this.#cache.slot(name).reach(staysHere ? { ...options, forwarding: 'owner' } : options);
+  }
+
+  /** Runs work on the catalog for a name. */
+  async #call<A>(name: string, work: () => Promise<A>): Promise<A> {
+    checkStoreName(name);
+    this.#checkOpen();
+    const call = work();
+    this.#calls.add(call);
+    return call.finally(() => this.#calls.delete(call));
+  }
+
+  #checkOpen(): void {
+    if (this.#closed !== undefined) throw new MemoirError('StoreClosed', 'the stores are closed');
+  }
+}

@@ -1,0 +1,64 @@
+// The SQL of the catalog.
+//
+// Invariants:
+// - While a store has an owner or guests, `wake_at` is 0. So it is due as soon as they have died.
+// - A guest leaves its wake-up time in `guest_wake_at`, because the owner may close before it has read the guest's
+//   batches. A new owner reads the whole log, and resets it.
+// - A time of null means never: `least` ignores null ("Conditional Expressions" in PostgreSQL's manual).
+
+import type { CatalogTables } from './catalog-tables.js';
+
+/** Unless a statement says otherwise, $1 is the fleet, and $2 the name of a store. */
+export function catalogStatements(tables: CatalogTables) {
+  const { stores, processes } = tables;
+  const named = 's.fleet = $1 and s.name = $2';
+  const liveGuests = `array(select id from ${processes} where id = any (s.guests))`;
+  const isClosed = `s.owner is null and (s.guests = '{}' or ${liveGuests} = '{}')`;
+  /** $3 is the lease. Its row is locked, so that it cannot end between this check and that of the foreign key. */
+  const claim = (condition: string): string => `update ${stores} s set
+      owner = coalesce(owner, $3), wake_at = 0,
+      guest_wake_at = case when owner is not null then guest_wake_at end,
+      guests = array_remove(case when owner is null then ${liveGuests} else guests end, $3)
+        || case when owner <> $3 then array[$3] end
+    where ${named} and not is_deleted and ${condition}
+      and exists (select from ${processes} where id = $3 for key share)
+    returning log, owner = $3`;
+  return {
+    find: `select is_deleted, owner, address, expires < clock_timestamp(), log
+      from ${stores} s left join ${processes} p on p.id = owner where ${named}`,
+    list: `select name from ${stores} where fleet = $1 and name > $2 and not is_deleted order by name limit 1000`,
+    create: `insert into ${stores} (fleet, name, log) values ($1, $2, $3) on conflict do nothing returning 1`,
+    /** $4 is an owner whose guest this process is willing to be. */
+    claim: claim('(owner is null or owner in ($3, $4))'),
+    claimDue: claim(`${isClosed} and wake_at <= $4`),
+    /** $3 is the lease, $4 the wake-up time, $5 the log. */
+    release: `update ${stores} s set
+        wake_at = case when owner = $3 and guests = '{}' then least($4, guest_wake_at) else least($4, wake_at) end,
+        guest_wake_at = case when owner <> $3 then least($4, guest_wake_at) end,
+        owner = nullif(owner, $3), guests = array_remove(guests, $3)
+      where ${named} and log = $5 returning 1`,
+    markDeleted: `update ${stores} s set is_deleted = true where ${named} and log = $3`,
+    findDeleted: `select log, ${isClosed} from ${stores} s where ${named} and is_deleted`,
+    forget: `delete from ${stores} s where ${named} and log = $3`,
+    /** $1 is the log. A portion at a time, so that a large log does not exceed the time limit of a statement. */
+    deleteRows: [deleteSome(tables.blocks, 'index', 1000), deleteSome(tables.values, 'name', 100)],
+    poll: pollColumn(tables, isClosed),
+  };
+}
+
+function deleteSome(table: string, key: string, limit: number): string {
+  return `delete from ${table}
+    where log = $1 and ${key} = any (array(select ${key} from ${table} where log = $1 order by 1 limit ${limit}))`;
+}
+
+/** Part of the renewal of the lease $1. $5 is the fleet; $6 to $8 are `time`, `limit` and `guestIn`. */
+function pollColumn({ stores, processes }: CatalogTables, isClosed: string): string {
+  const names = `select name from ${stores} s where fleet = $5`;
+  const others = `from ${processes} where fleet = $5 and id <> $1`;
+  return `json_build_object(
+    'due', array(${names} and ${isClosed} and wake_at <= $6 and not is_deleted order by wake_at limit $7),
+    'ownerless', array(${names} and name = any ($8) and owner is null),
+    'deleted', array(${names} and is_deleted),
+    'peers', array(select json_build_object('address', address, 'hasRoom', has_room) ${others} and expires >= now()),
+    'hasExpired', exists (select ${others} and expires < now()))`;
+}

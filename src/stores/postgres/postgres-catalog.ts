@@ -1,0 +1,198 @@
+import type { LogPlan } from '../../log/byte-log.js';
+import type { Row } from '../../log/postgres/postgres-client.js';
+import { platform } from '../../platform/platform.js';
+import type { Catalog, Claim, Elsewhere, Forwarding, PollRequest, PollResult } from '../catalog.js';
+import { WAKE_AHEAD_MS } from '../resident-store.js';
+import { beingDeletedError } from '../store-names.js';
+import { catalogStatements } from './catalog-statements.js';
+import { ProcessLease, type LeaseParts } from './process-lease.js';
+
+/** Renewals of the lease within `takeoverMs`. */
+const RENEWALS = 3;
+
+export interface PostgresCatalogParts extends LeaseParts {
+  readonly logNamed: (name: string) => LogPlan;
+}
+
+interface Peer {
+  readonly address: string | null;
+  /** Whether it has room, and wakes stores up. */
+  readonly hasRoom: boolean;
+}
+
+type Polled = PollResult & { readonly peers: readonly Peer[]; readonly hasExpired: boolean };
+
+/** The catalog of stores in PostgreSQL, which also places them on processes. */
+export class PostgresCatalog implements Catalog {
+  readonly pollMs: number;
+  readonly #parts: PostgresCatalogParts;
+  readonly #sql: ReturnType<typeof catalogStatements>;
+  readonly #lease: ProcessLease;
+  /** The owners that were looked up since the last poll, by store. */
+  readonly #owners = new Map<string, Elsewhere>();
+  #peers: readonly Peer[] = [];
+  #nextPeer = 0;
+
+  constructor(parts: PostgresCatalogParts) {
+    this.pollMs = Math.min(WAKE_AHEAD_MS, parts.takeoverMs / RENEWALS);
+    this.#parts = parts;
+    this.#sql = catalogStatements(parts.tables);
+    this.#lease = new ProcessLease(parts);
+  }
+
+  async has(name: string): Promise<boolean> {
+    return (await this.#find(name))?.isDeleted === false;
+  }
+
+  async *list(after: string): AsyncIterable<string> {
+    for (let last: string | undefined = after; last !== undefined;) {
+      const names: string[] = (await this.#query(this.#sql.list, last)).map(([name]) => name!);
+      yield* names;
+      last = names.at(-1);
+    }
+  }
+
+  async create(name: string): Promise<boolean> {
+    const log = `${this.#parts.fleet}/${platform.lineage()}`;
+    while ((await this.#query(this.#sql.create, name, log)).length === 0) {
+      const found = await this.#find(name);
+      // An attempt whose answer was lost may have created it.
+      if (found?.isDeleted === false) return found.log === log;
+      if (!(await this.purge(name))) throw beingDeletedError(name);
+    }
+    return true;
+  }
+
+  async claim(name: string, forwarding: Forwarding): Promise<Claim | Elsewhere | undefined> {
+    if (forwarding !== 'never' && this.#owners.has(name)) return this.#owners.get(name);
+    const withRoom = forwarding === 'anywhere' ? this.#choose(this.#peers.filter(({ hasRoom }) => hasRoom)) : undefined;
+    // Most stores that are claimed have no owner.
+    let claim = withRoom === undefined ? await this.#claim(this.#sql.claim, name, undefined) : undefined;
+    while (claim === undefined) {
+      const found = await this.#find(name);
+      if (found === undefined || found.isDeleted) return undefined;
+      const { owner, address, hasExpired } = found;
+      if (owner === null && withRoom !== undefined) return withRoom;
+      if (hasExpired) await this.#lease.endExpired();
+      else if (forwarding !== 'never' && this.#isOther(address)) return this.#owners.set(name, { address }).get(name);
+      claim = await this.#claim(this.#sql.claim, name, owner);
+      // Either the store has changed hands meanwhile, or the lease has ended.
+      if (claim === undefined) await this.#lease.renew();
+    }
+    return claim;
+  }
+
+  claimDue(name: string, time: number): Promise<Claim | undefined> {
+    return this.#claim(this.#sql.claimDue, name, storedTime(time));
+  }
+
+  async markDeleted(name: string): Promise<boolean> {
+    const found = await this.#find(name);
+    if (found !== undefined) await this.#query(this.#sql.markDeleted, name, found.log);
+    this.#owners.delete(name);
+    return found !== undefined;
+  }
+
+  async purge(name: string): Promise<boolean> {
+    const [found] = await this.#query(this.#sql.findDeleted, name);
+    if (found === undefined) return true;
+    const [log, isClosed] = found;
+    if (isClosed !== 't') return false;
+    await this.#deleteLog(log!);
+    await this.#query(this.#sql.forget, name, log);
+    return true;
+  }
+
+  async poll(request: PollRequest): Promise<PollResult> {
+    const { hasRoom, time, limit, guestIn } = request;
+    this.#owners.clear();
+    this.#lease.hasRoom = hasRoom && limit > 0;
+    await this.#lease.current();
+    const leavesWork = !hasRoom && this.#peers.some((peer) => peer.hasRoom);
+    const values = [this.#parts.fleet, storedTime(time), leavesWork ? 0 : limit, guestIn];
+    const read = async () => JSON.parse((await this.#lease.renew(this.#sql.poll, values))[0]!) as Polled;
+    let polled = await read();
+    if (polled.hasExpired) {
+      await this.#lease.endExpired();
+      polled = await read();
+    }
+    this.#peers = polled.peers;
+    return polled;
+  }
+
+  async withdraw(): Promise<void> {
+    this.#lease.address = undefined;
+    await this.poll({ hasRoom: false, time: 0, limit: 0, guestIn: [] });
+  }
+
+  peer(): Elsewhere | undefined {
+    return this.#choose(this.#peers);
+  }
+
+  async close(): Promise<void> {
+    // If that fails, the lease expires.
+    await this.#lease.end().catch(() => undefined);
+    await this.#parts.client.close();
+  }
+
+  async #claim(text: string, name: string, condition: unknown): Promise<Claim | undefined> {
+    const { fleet, logNamed } = this.#parts;
+    const lease = await this.#lease.current();
+    const [row] = await this.#lease.write(lease, text, [fleet, name, lease, condition]);
+    if (row === undefined) return undefined;
+    this.#owners.delete(name);
+    const id = row[0]!;
+    return {
+      id,
+      log: logNamed(id),
+      isOwner: row[1] === 't',
+      isValid: () => this.#lease.isValid(lease),
+      release: (wakeAt) => this.#release(name, lease, id, wakeAt),
+    };
+  }
+
+  async #release(name: string, lease: string, log: string, wakeAt: number): Promise<void> {
+    const values = [this.#parts.fleet, name, lease, storedTime(wakeAt), log];
+    const rows = await this.#lease.write(lease, this.#sql.release, values).catch((error: unknown) => {
+      // Otherwise, the store would keep an owner that never wakes it up.
+      this.#lease.abandon(lease);
+      throw error;
+    });
+    // The store was deleted while this process was taken for dead, and it may have written to the log since.
+    if (rows.length === 0 && !this.#lease.isValid(lease)) await this.#deleteLog(log);
+  }
+
+  async #deleteLog(log: string): Promise<void> {
+    const { client, tables } = this.#parts;
+    const isLeft = `select exists (select from ${tables.blocks} where log = $1)
+      or exists (select from ${tables.values} where log = $1)`;
+    while ((await client.query(isLeft, [log]))[0]![0] === 't')
+      for (const text of this.#sql.deleteRows) await client.query(text, [log]);
+  }
+
+  async #find(name: string) {
+    const [row] = await this.#query(this.#sql.find, name);
+    if (row === undefined) return undefined;
+    const [isDeleted, owner = null, address = null, hasExpired, log] = row;
+    return { isDeleted: isDeleted === 't', owner, address, hasExpired: hasExpired === 't', log: log! };
+  }
+
+  /** Takes the processes that accept requests in turn. */
+  #choose(peers: readonly Peer[]): Elsewhere | undefined {
+    const addresses = peers.map(({ address }) => address).filter((address) => this.#isOther(address));
+    return addresses.length === 0 ? undefined : { address: addresses[this.#nextPeer++ % addresses.length]! };
+  }
+
+  /** A process that has died may have had the address of this one. */
+  #isOther(address: string | null): address is string {
+    return address !== null && address !== this.#parts.address;
+  }
+
+  #query(text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {
+    return this.#parts.client.query(text, [this.#parts.fleet, ...values]);
+  }
+}
+
+function storedTime(time: number): number | null {
+  return time > Number.MAX_SAFE_INTEGER ? null : Math.max(0, Math.floor(time));
+}

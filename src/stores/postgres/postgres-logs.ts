@@ -1,0 +1,58 @@
+import type { SharedLogOptions } from '../../log/blocks/shared-log.js';
+import { PostgresClient } from '../../log/postgres/postgres-client.js';
+import { postgresLog } from '../../log/postgres/postgres-log.js';
+import { POSTGRES_OPTIONS, type PostgresOptions } from '../../log/postgres/postgres-options.js';
+import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import type { StoreLogs } from '../catalog.js';
+import { checkStoreName } from '../store-names.js';
+import { openCatalogTables } from './catalog-tables.js';
+import { PostgresCatalog } from './postgres-catalog.js';
+
+/** Options of `postgresLogs`: how to reach PostgreSQL and this process, and those of `postgresLog` for each store. */
+export interface PostgresLogsOptions
+  extends Omit<PostgresOptions, 'name'>, Pick<SharedLogOptions, 'codec' | 'keep' | 'snapshotEvery'> {
+  /** Tells these stores from others in the same schema, which may have other definitions. Default: `stores`. */
+  readonly name?: string;
+  /** The URL at which other processes reach the handler of this one. Without it, they forward no requests to it. */
+  readonly address?: string | undefined;
+  /** How long a process may be silent before others take its stores, in ms. Default: 3000. */
+  readonly takeoverMs?: number;
+}
+
+const OPTIONS = [...POSTGRES_OPTIONS, 'name', 'address', 'takeoverMs', 'timeoutMs', 'codec', 'keep', 'snapshotEvery'];
+
+/**
+ * Keeps many stores in PostgreSQL, and spreads the open ones over all processes that use them. For the option `logs` of
+ * `openStores`. It needs the package `pg`.
+ *
+ * @throws `OptionInvalid`
+ * @example
+ * ```ts ignore it needs PostgreSQL
+ * const teams = await openStores({ tables, logs: postgresLogs({ pool, address: 'http://10.0.0.7:3000/api' }) });
+ * ```
+ */
+export function postgresLogs(options: PostgresLogsOptions): StoreLogs<true> {
+  checkOptions('postgresLogs', options, OPTIONS);
+  const { name: fleet = 'stores', address, ...given } = options;
+  // `postgresLog` checks the values.
+  const { takeoverMs } = postgresLog({ ...given, name: fleet });
+  checkStoreName(fleet);
+  if (address !== undefined && !(typeof address === 'string' && /^https?:/i.test(address) && URL.canParse(address))) {
+    const message = `address must be a URL such as http://10.0.0.7:3000, got ${show(address)}`;
+    throw new MemoirError('OptionInvalid', message, { path: 'address' });
+  }
+  return {
+    isShared: true,
+    async open() {
+      const client = new PostgresClient(given);
+      const tables = await openCatalogTables(client, given.schema).catch(async (error: unknown) => {
+        await client.close();
+        throw error;
+      });
+      client.waitsForPrimary = true;
+      const ofLog = { ...given, connectionString: undefined, pool: client.pool, writers: 'many' } as const;
+      const logNamed = (name: string) => postgresLog({ ...ofLog, name });
+      return new PostgresCatalog({ client, tables, fleet, address, takeoverMs, logNamed });
+    },
+  };
+}

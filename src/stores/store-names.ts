@@ -1,0 +1,26 @@
+import { MemoirError, show } from '../platform/errors.js';
+
+/** Escaped, and with a wake-up time, such a name still fits into the 255 bytes of a file name. */
+const NAME_BYTES_MAX = 80;
+
+export function isStoreName(name: unknown): name is string {
+  if (typeof name !== 'string' || name === '' || name.length > NAME_BYTES_MAX) return false;
+  return name.isWellFormed() && !/\p{Cc}/u.test(name) && Buffer.byteLength(name) <= NAME_BYTES_MAX;
+}
+
+/** @throws `OptionInvalid` */
+export function checkStoreName(name: unknown): void {
+  if (isStoreName(name)) return;
+  const rule = `must be a text of 1 to ${NAME_BYTES_MAX} bytes without control characters`;
+  throw new MemoirError('OptionInvalid', `the name of a store ${rule}, got ${show(name)}`, { path: 'name' });
+}
+
+export function notFoundError(name: string): MemoirError {
+  const message = `there is no store ${show(name)}: create it first, or pass { create: true }`;
+  return new MemoirError('OptionInvalid', message, { reason: 'StoreNotFound' });
+}
+
+export function beingDeletedError(name: string): MemoirError {
+  const message = `the store ${show(name)} is being deleted: its data and its name are freed when nobody uses it`;
+  return new MemoirError('LogLocked', message);
+}
