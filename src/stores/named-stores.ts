@@ -82,7 +82,8 @@ export class NamedStores implements Stores<HostedStore> {
       const slot = this.#cache.find(name);
       slot?.end('deleted');
       const deadline = platform.elapsed() + DELETE_MS;
-      for (let ms = 1; slot?.isEmpty === false || !(await this.#catalog.purge(name)); ms *= 2) {
+      const purge = async (): Promise<boolean> => slot?.isEmpty !== false && this.#catalog.purge(name);
+      for (let ms = 1; !(await purge()); ms *= 2) {
         if (platform.elapsed() > deadline) throw beingDeletedError(name);
         await platform.wait(Math.min(ms, DELETE_PAUSE_MS));
       }

@@ -140,7 +140,10 @@ export class StoreSlot {
     if (claim !== undefined && 'address' in claim) return claim;
     const { resident } = this;
     if (resident === undefined) return claim && this.#open(claim);
-    if (claim === undefined) return void this.end('deleted');
+    if (claim === undefined) {
+      this.end('deleted');
+      return undefined;
+    }
     if (claim.id !== resident.claim.id) {
       // It was deleted and created again while this process was taken for dead.
       await this.#closeFailed();

@@ -12,6 +12,8 @@ export interface FileLogsOptions extends Omit<FileLogOptions, 'takeOver' | 'onRe
   readonly dir: string;
   /** As in `fileLog`. Default: false, so that no store waits while another one writes. */
   readonly blockingWrites?: boolean;
+  /** As in `fileLog`. It applies each time a store opens, so use `true` only for one `forEach` over all stores. */
+  readonly isCopy?: boolean;
 }
 
 /**

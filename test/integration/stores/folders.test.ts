@@ -1,0 +1,51 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { fileLogs } from 'memoir/stores';
+import { expect, it } from 'vitest';
+
+import { scratch } from '../../../cli/test/support/memoir.js';
+import { openTeams, until } from '../../support/stores/teams.js';
+
+async function rootWith(...names: string[]) {
+  const dir = scratch();
+  const { teams, remind } = await openTeams(fileLogs({ dir }));
+  for (const name of names) await remind(name, 't', 1e9);
+  await teams.close();
+  return { dir, logs: fileLogs({ dir }) };
+}
+
+it('uses folder names that differ in more than case, and that Windows allows', async () => {
+  const { dir } = await rootWith('a', 'A', 'nul', '../é');
+  expect(readdirSync(join(dir, 'stores')).sort()).toEqual(['%2e%2e%2f%c3%a9', '%41', '%6eul', 'a']);
+});
+
+it('refuses a root that is in use, the log of one store, and wrong options', async () => {
+  const { dir, logs } = await rootWith('a');
+  await openTeams(logs);
+  await expect(openTeams(logs)).rejects.toMatchObject({ code: 'LogLocked' });
+  await expect(openTeams(fileLogs({ dir: join(dir, 'stores/a') }))).rejects.toMatchObject({ code: 'LogNotEmpty' });
+  for (const path of ['idleMs', 'snapshot', 'logs', 'tabels'])
+    await expect(openTeams(logs, { [path]: -1 })).rejects.toMatchObject({ code: 'DefinitionInvalid', path });
+});
+
+it('fails only the callers of a damaged store, reads it once for them, and can delete it', async () => {
+  const { dir, logs } = await rootWith('bad', 'good');
+  const bad = join(dir, 'stores/bad');
+  for (const file of readdirSync(bad)) if (file.endsWith('.avro')) writeFileSync(join(bad, file), 'x'.repeat(999));
+  const { teams, ids } = await openTeams(logs);
+  const outcomes = await Promise.all(['bad', 'bad', 'good'].map((name) => ids(name).catch(({ code }) => code)));
+  expect([outcomes, teams.stats().failed, await teams.delete('bad')]).toEqual([
+    ['FormatUnknown', 'FormatUnknown', []],
+    1,
+    true,
+  ]);
+});
+
+it('completes a deletion that a crash has interrupted', async () => {
+  const { dir, logs } = await rootWith('gone');
+  writeFileSync(join(dir, 'deleted/gone'), '');
+  const { teams } = await openTeams(logs);
+  expect(await teams.has('gone')).toBe(false);
+  await until(() => expect(readdirSync(dir, { recursive: true }).join()).not.toContain('gone'));
+});
