@@ -1,7 +1,7 @@
 import type { Pacer } from '../platform/pacer.js';
 import type { Steps } from '../platform/steps.js';
 
-const CAPACITY_MIN = 2 ** 10;
+const CAPACITY_MIN = 16;
 
 /** Pairs of a key and an entry, in the order in which they were added. Entries are counted from 0 in their index. */
 export class Postings {

@@ -139,7 +139,7 @@ const KEPT_BYTES_MAX = 1 << 20;
 /** The bytes of the batches in a segment that is being filled, as a durable log needs them anyway. */
 export class SegmentBytes {
   readonly #fingerprint: string;
-  readonly #to = new ByteWriter(1 << 16);
+  readonly #to = new ByteWriter(1 << 12);
   readonly #starts: Uint32Array;
   #count = 0;
 

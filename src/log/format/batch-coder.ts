@@ -11,11 +11,9 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../batch.js';
 import { EventDecoder, EventEncoder, type UnknownEventSink } from './event-coder.js';
 import { rekeyChanges, type DecodedChange } from './primary-key-migration.js';
+import { nextPageSize } from '../../codecs/bytes/page-size.js';
 
 type Row = Readonly<Record<string, unknown>>;
-
-/** The size of the buffers that encoded batches share, because one of its own for each takes longer to allocate. */
-const PAGE_BYTES = 1 << 16;
 
 /** Changes or events per step of `writeInSteps` and `readInSteps`, which takes some microseconds. */
 const STEP_SIZE = 16;
@@ -26,11 +24,12 @@ const STEP_SIZE = 16;
  * after. The key and kind of a change are not stored, since they follow from the rows.
  */
 export class BatchEncoder {
-  /** The fields of a batch in the Avro schema. */
-  readonly fields: readonly unknown[];
+  readonly #known: ReadonlySet<string>;
   readonly #tables: ReadonlyMap<string, { readonly branch: number; readonly coder: RowCoder }>;
   readonly #events: EventEncoder | undefined;
-  #page = new ByteWriter(PAGE_BYTES);
+  /** Encoded batches share a buffer, because one of its own for each takes longer to allocate. */
+  #page = new ByteWriter(0);
+  #pageSize = 0;
   /** The end of the last batch in the page. */
   #end = 0;
 
@@ -39,8 +38,13 @@ export class BatchEncoder {
     const coders = tables.map((table) => storedRowCoder(codec, table));
     this.#tables = new Map(tables.map(({ name }, branch) => [name, { branch, coder: coders[branch]! }]));
     this.#events = events === undefined ? undefined : new EventEncoder(codec, events);
-    const changes = tables.map(({ name }, i) => changeSchema(name, coders[i]!, known));
-    this.fields = [
+    this.#known = known;
+  }
+
+  /** The fields of a batch in the Avro schema. */
+  get fields(): readonly unknown[] {
+    const changes = Array.from(this.#tables, ([name, { coder }]) => changeSchema(name, coder, this.#known));
+    return [
       { name: 'offset', type: 'long' },
       { name: 'at', type: { type: 'long', logicalType: 'timestamp-millis' } },
       { name: 'id', type: ['null', 'string', GENERATED_ID] },
@@ -59,8 +63,9 @@ export class BatchEncoder {
   /** Encodes a batch. The result is part of a larger buffer. */
   encode(batch: AnyBatch): Uint8Array {
     // Half a page is room for most batches. A page that has to grow is copied.
-    if (this.#end > PAGE_BYTES / 2) {
-      this.#page = new ByteWriter(PAGE_BYTES);
+    if (this.#end >= this.#pageSize >> 1) {
+      this.#pageSize = nextPageSize(this.#pageSize);
+      this.#page = new ByteWriter(this.#pageSize);
       this.#end = 0;
     }
     const page = this.#page;

@@ -24,11 +24,28 @@ const LINEAR_MAX = 16;
 /** Stored as the count when the slot has a `VersionChain`. */
 const CHAINED = LINEAR_MAX + 1;
 
+/** The capacity at which the first chunk of a table begins. */
+const CAPACITY_MIN = 8;
+
 /** A chunk of old versions. The numbers of each one share a cache line. */
 class Chunk {
-  readonly rows: (Row | undefined)[] = blankArray(CHUNK_SIZE);
-  readonly times = new Float64Array(CHUNK_SIZE << TIME_BITS);
-  readonly links = new Int32Array(this.times.buffer);
+  readonly rows: (Row | undefined)[];
+  readonly times: Float64Array;
+  readonly links: Int32Array;
+
+  constructor(capacity: number) {
+    this.rows = blankArray(capacity);
+    this.times = new Float64Array(capacity << TIME_BITS);
+    this.links = new Int32Array(this.times.buffer);
+  }
+
+  /** A copy with twice the capacity. */
+  doubled(): Chunk {
+    const larger = new Chunk(2 * this.rows.length);
+    for (let i = 0; i < this.rows.length; i++) larger.rows[i] = this.rows[i];
+    larger.links.set(this.links);
+    return larger;
+  }
 }
 
 /**
@@ -61,7 +78,8 @@ export class RowVersions {
   push(slot: number, newest: number, row: Row | undefined, written: number, replaced: number): number {
     const position = this.#end++;
     const at = this.#indexInChunk(position);
-    if (at === 0) this.#chunks.push(new Chunk());
+    if (at === 0) this.#chunks.push(new Chunk(position === 1 ? CAPACITY_MIN : CHUNK_SIZE));
+    else if (at === this.#chunks[0]!.rows.length) this.#chunks[0] = this.#chunks[0]!.doubled();
     const { rows, times, links } = this.#chunks.at(-1)!;
     rows[at] = row;
     times[(at << TIME_BITS) + REPLACED] = replaced;

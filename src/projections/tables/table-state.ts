@@ -3,7 +3,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { ChunkedArray } from '../indexes/chunked-array.js';
-import { grown } from '../indexes/tree/entry-array.js';
+import { grown, NO_FLOATS, NO_INTS } from '../indexes/tree/entry-array.js';
 import { UniqueKeyMap, type KeyMatcher } from '../indexes/unique-key-map.js';
 import { IndexRegistry } from '../indexes/index-registry.js';
 import type { RollbackLog } from './rollback-log.js';
@@ -32,9 +32,9 @@ export class TableState implements KeyMatcher {
   readonly rows = new ChunkedArray<Row>();
   readonly primary: TableIndex;
   readonly registry: IndexRegistry;
-  #numbers = new Float64Array(16 << SLOT_BITS);
+  #numbers = NO_FLOATS;
   /** By slot: the rollback log position of its newest write in the running transaction, plus one; or 0. */
-  #newestWrites = new Int32Array(16);
+  #newestWrites = NO_INTS;
   readonly #primaryKey: PrimaryKey;
   readonly #prefetch: Prefetch;
   readonly #oldVersions = new RowVersions();
@@ -346,7 +346,7 @@ export class TableState implements KeyMatcher {
   }
 
   #grow(): void {
-    const capacity = this.#newestWrites.length * 2;
+    const capacity = Math.max(16, this.#newestWrites.length * 2);
     this.#newestWrites = grown(this.#newestWrites, new Int32Array(capacity));
     this.#numbers = grown(this.#numbers, new Float64Array(capacity << SLOT_BITS));
   }

@@ -11,6 +11,9 @@ const FILL_MAX = 0.75;
 /** With a smaller table, a state machine that remembers one id would rebuild it often. */
 const CAPACITY_MIN = 256;
 
+/** The capacity until the table is first rebuilt. */
+const CAPACITY_FIRST = 16;
+
 /**
  * The ids of recent transactions, by which repeated ones are recognized. An id takes its length and 12 to 20 bytes. Its
  * content can be captured in constant time.
@@ -26,7 +29,7 @@ export class RecentTransactionIds {
   /** Captures read it as well, so ids are only added. */
   #newest: RememberedId[] = [];
   /** A hash table of the positions of ids, counted from 1 at `#tableStart`; 0 marks an empty entry. */
-  #table = new Uint32Array(CAPACITY_MIN);
+  #table = new Uint32Array(CAPACITY_FIRST);
   #tableStart = 0;
   /** The number of ids in the table, with forgotten ones. */
   #used = 0;

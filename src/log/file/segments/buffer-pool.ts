@@ -1,4 +1,5 @@
-const PAGE_BYTES = 2 ** 16;
+import { nextPageSize } from '../../../codecs/bytes/page-size.js';
+
 const POOLED_BYTES_MAX = 2 ** 12;
 
 /**
@@ -7,13 +8,15 @@ const POOLED_BYTES_MAX = 2 ** 12;
  */
 export class BufferPool {
   #page = new ArrayBuffer(0);
+  #pageSize = 0;
   #used = 0;
 
   /** Returns zeros. */
   allocate(length: number): Uint8Array {
     if (length > POOLED_BYTES_MAX) return new Uint8Array(length);
     if (this.#used + length > this.#page.byteLength) {
-      this.#page = new ArrayBuffer(PAGE_BYTES);
+      this.#pageSize = nextPageSize(this.#pageSize);
+      this.#page = new ArrayBuffer(Math.max(length, this.#pageSize));
       this.#used = 0;
     }
     const bytes = new Uint8Array(this.#page, this.#used, length);

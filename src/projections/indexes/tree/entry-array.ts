@@ -3,6 +3,10 @@ export const ENTRY_BITS = 2;
 /** Index of that version among an entry's numbers. */
 export const ADDED = 3;
 
+/** For arrays that are allocated on first use. Even an empty typed array takes 200 bytes. */
+export const NO_FLOATS = new Float64Array(0);
+export const NO_INTS = new Int32Array(0);
+
 /**
  * Index entries: the key prefix, the version at which the entry was added, and its ref. Typed arrays leave the garbage
  * collector nothing to trace. An entry's numbers are adjacent, to share a cache line and to move as one block.
@@ -13,8 +17,8 @@ export class EntryArray {
   refs: Int32Array;
 
   constructor(capacity: number) {
-    this.numbers = new Float64Array(capacity << ENTRY_BITS);
-    this.refs = new Int32Array(capacity);
+    this.numbers = capacity === 0 ? NO_FLOATS : new Float64Array(capacity << ENTRY_BITS);
+    this.refs = capacity === 0 ? NO_INTS : new Int32Array(capacity);
   }
 
   get capacity(): number {

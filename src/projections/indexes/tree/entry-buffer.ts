@@ -3,7 +3,7 @@ import { ENTRY_BITS, EntryArray } from './entry-array.js';
 const CHUNK_BITS = 12;
 const CHUNK_SIZE = 1 << CHUNK_BITS;
 
-/** Capacity that is always kept. */
+/** The capacity after the first entry, which is always kept. */
 const CAPACITY_MIN = 32;
 
 /**
@@ -11,7 +11,7 @@ const CAPACITY_MIN = 32;
  * array that doubled, a load copied every entry and left as much garbage.
  */
 export class EntryBuffer {
-  readonly #chunks: EntryArray[] = [new EntryArray(CAPACITY_MIN)];
+  readonly #chunks: EntryArray[] = [new EntryArray(0)];
   #length = 0;
 
   get length(): number {
@@ -83,7 +83,7 @@ export class EntryBuffer {
     const at = this.#length++;
     if (at >= CHUNK_SIZE) {
       if (at >> CHUNK_BITS === this.#chunks.length) this.#chunks.push(new EntryArray(CHUNK_SIZE));
-    } else if (at === this.#chunks[0]!.capacity) this.#chunks[0]!.grow(at * 2);
+    } else if (at === this.#chunks[0]!.capacity) this.#chunks[0]!.grow(Math.max(at * 2, CAPACITY_MIN));
     return at;
   }
 }

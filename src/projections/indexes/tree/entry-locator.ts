@@ -1,4 +1,4 @@
-import { grown } from './entry-array.js';
+import { grown, NO_INTS } from './entry-array.js';
 
 /** Marks a ref whose entry is deferred. `cellOf` subtracts one, which must not leave the range of 32-bit integers. */
 const DEFERRED = 1 - 2 ** 31;
@@ -6,7 +6,7 @@ const DEFERRED = 1 - 2 ** 31;
 /** Finds the entry of a ref: in a cell of the leaf storage, or among pending entries. Each has up to 2 ** 30. */
 export class EntryLocator {
   /** By ref: the cell plus one, −1 minus the index of a pending entry, `DEFERRED`, or 0 if there is no entry. */
-  #cells = new Int32Array(8);
+  #cells = NO_INTS;
 
   get bytes(): number {
     return this.#cells.byteLength;
@@ -51,6 +51,6 @@ export class EntryLocator {
 
   #reserve(ref: number): void {
     const capacity = this.#cells.length;
-    if (ref >= capacity) this.#cells = grown(this.#cells, new Int32Array(Math.max(ref + 1, Math.ceil(capacity * 1.5))));
+    if (ref >= capacity) this.#cells = grown(this.#cells, new Int32Array(Math.max(ref + 8, Math.ceil(capacity * 1.5))));
   }
 }

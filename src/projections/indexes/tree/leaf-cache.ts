@@ -1,12 +1,10 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { grown } from './entry-array.js';
+import { grown, NO_INTS } from './entry-array.js';
 import type { EntryLocator } from './entry-locator.js';
 import { LEAF_BITS, LEAF_SIZE } from './leaf-storage.js';
 
 /** Caching a leaf costs as much as reading all of it, so it waits until scans have asked for more entries than this. */
 const READS_MIN = 2 * LEAF_SIZE;
-
-const NO_READS = new Int32Array(0);
 
 /**
  * The rows of leaves that are read more often than they change, in key order. Scanning these needs neither the refs of
@@ -18,7 +16,7 @@ export class LeafCache {
   readonly #locator: EntryLocator;
   #lists: (readonly Row[] | undefined)[] = [];
   /** By leaf: the entries that scans have asked for since it last changed. */
-  #reads = NO_READS;
+  #reads = NO_INTS;
   #size = 0;
 
   constructor(locator: EntryLocator) {
@@ -69,7 +67,7 @@ export class LeafCache {
 
   clear(): void {
     this.#lists = [];
-    this.#reads = NO_READS;
+    this.#reads = NO_INTS;
     this.#size = 0;
   }
 }

@@ -11,6 +11,9 @@ import { EntryLocator } from './entry-locator.js';
 /** Entries that the last leaf keeps when it is split: ascending keys (ids, times) then leave full leaves behind. */
 const LAST_LEAF_FILL = LEAF_SIZE - LEAF_SIZE / 8;
 
+/** What all trees read until they get their first entry: one leaf without capacity. Nothing writes to it. */
+const EMPTY = oneEmptyLeaf();
+
 /**
  * Ordered entries in leaves of at most 128, and their directory. The caller searches. Each ref occurs once.
  *
@@ -18,17 +21,17 @@ const LAST_LEAF_FILL = LEAF_SIZE - LEAF_SIZE / 8;
  * next reader of the leaf completes its order, in a microsecond or two.
  */
 export class Leaves {
-  #storage = new LeafStorage();
+  #storage = EMPTY.storage;
   /** The storage numbers of the leaves, in key order. */
-  #directory = new Int32Array(2);
+  #directory = EMPTY.directory;
   /**
    * By leaf number: a copy of the leaf's first entry, so that a search need not read the leaf. Outdated for the first
    * leaf of all until that is sorted, since no search needs it.
    */
-  firstEntries = new EntryArray(2);
-  #hints = new SearchHints(2);
+  firstEntries = EMPTY.firstEntries;
+  #hints = EMPTY.hints;
   /** By leaf number: see leaf-states.ts. */
-  #states: Int32Array = Int32Array.of(0, 0, 0, this.#storage.growFirst(), 0, 0, 0, 0);
+  #states: Int32Array = EMPTY.states;
   readonly #keys: EntryOrder;
   readonly locator = new EntryLocator();
   readonly cache = new LeafCache(this.locator);
@@ -115,6 +118,7 @@ export class Leaves {
     const capacity = this.#states[state + CAPACITY]!;
     if (used < capacity || count === LEAF_SIZE) return capacity - used;
     if (count === capacity) {
+      if (capacity === 0) this.#allocate();
       const larger = this.#storage.growFirst();
       this.#states[state + CAPACITY] = larger;
       return larger - count;
@@ -122,6 +126,15 @@ export class Leaves {
     this.#states[state + SORTED] = freeRemoved(leaf, this.#states[state + SORTED]!, used, this.#storage);
     this.#states[state + USED] = count;
     return capacity - count;
+  }
+
+  #allocate(): void {
+    const { storage, directory, firstEntries, hints, states } = oneEmptyLeaf();
+    this.#storage = storage;
+    this.#directory = directory;
+    this.firstEntries = firstEntries;
+    this.#hints = hints;
+    this.#states = states;
   }
 
   /**
@@ -362,4 +375,14 @@ export class Leaves {
     this.#states[(leaf << STATE_BITS) + CAPACITY] = LEAF_SIZE;
     return leaf;
   }
+}
+
+function oneEmptyLeaf() {
+  return {
+    storage: new LeafStorage(),
+    directory: new Int32Array(1),
+    firstEntries: new EntryArray(1),
+    hints: new SearchHints(1),
+    states: new Int32Array(1 << STATE_BITS),
+  };
 }

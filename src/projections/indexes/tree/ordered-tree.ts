@@ -28,8 +28,8 @@ let trees = 0;
 /** Most entries that may be pending within a transaction, to limit their memory during a load. */
 const PENDING_LIMIT = 2 ** 21;
 
-/** Fewer entries than this never make the tree rewrite its leaves. */
-const REBUILD_MIN = 16;
+/** Fewer entries than this never make the tree rewrite its leaves, which would allocate a whole one. */
+const REBUILD_MIN = 64;
 
 /** Deferred entries that are inserted at a time in the background, which takes 1 to 4 ms. */
 const DEFERRED_SLICE = 2048;
@@ -302,7 +302,8 @@ export class OrderedTree implements EntryOrder, TieBreaker {
     this.#insertPending();
     if (this.#deferred.size === 0) return;
     if (!this.#deferred.takeStart(start, this.#keys, (ref, added) => this.#addPending(ref, added))) {
-      if (this.#leaves.size === 0 && this.#deferred.moveTo(this.#leaves, this.#keys)) return;
+      const isLoad = this.#leaves.size === 0 && this.#deferred.size >= REBUILD_MIN;
+      if (isLoad && this.#deferred.moveTo(this.#leaves, this.#keys)) return;
       this.#encodeDeferred(Infinity);
     }
     this.#insertPending();
