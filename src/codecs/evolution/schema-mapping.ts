@@ -13,9 +13,10 @@ import {
 import type { RowSchema, StoreSchema, TableSchema } from '../schema/store-schema.js';
 import type { CurrentRowSchema, CurrentSchema, CurrentTableSchema } from './current-schema.js';
 import { isTimersTable, TIMERS_TABLE, withoutTimers } from '../schema/timers-schema.js';
+import { getOrInsert } from '../../platform/maps.js';
 
-/** By stored schema. */
-const mappings = new WeakMap<StoreSchema, { today: CurrentSchema; version: number; mapping: SchemaMapping }>();
+/** By the current schema first: a stored one is shared by stores, and must not keep any of them alive. */
+const mappings = new WeakMap<CurrentSchema, WeakMap<StoreSchema, { version: number; mapping: SchemaMapping }>>();
 
 /** How the tables and event types of stored data correspond to those that are defined now. */
 export class SchemaMapping {
@@ -43,10 +44,11 @@ export class SchemaMapping {
   static of(written: StoreSchema, today: CurrentSchema): SchemaMapping {
     today.releases?.learn(written);
     const version = today.releases?.version ?? 0;
-    const known = mappings.get(written);
-    if (known?.today === today && known.version === version) return known.mapping;
+    const byWritten = getOrInsert(mappings, today, () => new WeakMap());
+    const known = byWritten.get(written);
+    if (known?.version === version) return known.mapping;
     const mapping = new SchemaMapping(written, today);
-    mappings.set(written, { today, version, mapping });
+    byWritten.set(written, { version, mapping });
     return mapping;
   }
 

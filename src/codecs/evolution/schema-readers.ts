@@ -14,6 +14,7 @@ import { storedRowCoder } from './unknown-fields.js';
 import { unknownTable, type UnknownTable } from './unknown-table.js';
 import { isOmitted, unknownValuesOf, withUnknownValues } from './unknown-values.js';
 import { isTimersTable, withoutTimers } from '../schema/timers-schema.js';
+import { rowCoder } from '../schema/row-coder.js';
 
 /** Reads a stored table's rows and converts them to the current schema. */
 export interface TableReader {
@@ -67,7 +68,7 @@ export function migratingReaders(
 export function unconvertedReaders(codec: ByteCodec, { tables, events }: StoreSchema): SchemaReaders {
   return {
     tables: tables.map((table) => readingOf(table.name, table, storedRowCoder(codec, table).read)),
-    events: events?.map(({ name, row }) => ({ type: name, read: codec.coder(row, eventNamespace(name)).read })),
+    events: events?.map(({ name, row }) => ({ type: name, read: rowCoder(codec, row, eventNamespace(name)).read })),
   };
 }
 
@@ -132,7 +133,7 @@ export function tableConverter(
 }
 
 function eventReader(codec: ByteCodec, mapping: SchemaMapping, stored: RowSchema): EventDataReader {
-  const { read } = codec.coder(stored.row, eventNamespace(stored.name));
+  const { read } = rowCoder(codec, stored.row, eventNamespace(stored.name));
   const now = mapping.eventOf(stored.name);
   if (now === undefined) {
     const isDropped = mapping.isDropped('events', stored.name);

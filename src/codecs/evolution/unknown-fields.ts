@@ -6,6 +6,7 @@ import type { FieldShape, Shape } from '../shapes/shape.js';
 import { getOwn, plainObjectClass, setOwn } from '../values/plain-data.js';
 import { unknownValuesOf, withUnknownValues, type UnknownValue } from './unknown-values.js';
 import { isTimersTable } from '../schema/timers-schema.js';
+import { rowCoder } from '../schema/row-coder.js';
 
 /** The field in which a row stores the values that its writer does not define, each as `[path, id, value]`. */
 export const UNKNOWN_FIELD = {
@@ -70,7 +71,7 @@ function keptFields(row: Shape): readonly FieldShape[] {
 
 /** Encodes and decodes rows with the values that the writing program did not know. */
 export function storedRowCoder(codec: ByteCodec, { name, row }: TableSchema): RowCoder {
-  const coder = codec.coder(row, tableNamespace(name));
+  const coder = rowCoder(codec, row, tableNamespace(name));
   const kept = new Set(keptFields(row).map((field) => field.name));
   if (kept.size === 0) return coder;
   const Plain = plainObjectClass();

@@ -1,9 +1,12 @@
-import type { RowSchema, StoreSchema } from '../schema/store-schema.js';
+import { schemaText, type RowSchema, type StoreSchema } from '../schema/store-schema.js';
 import { digestOf, schemaDigest } from './digests.js';
 import { dropNames } from './drop-names.js';
 import { defaultText, notesOf } from './field-notes.js';
-import { ReleaseRecorder, storedShape, type Definitions } from './release-recorder.js';
+import { ReleaseRecorder, storedShape, type Definition, type Definitions } from './release-recorder.js';
 import { emptyHistory, type Release, type SchemaHistory, type SchemaRecord } from './schema-history.js';
+import { getOrInsert } from '../../platform/maps.js';
+import { TextCache } from '../../platform/text-cache.js';
+import { freezePlain } from '../values/plain-data.js';
 
 /** A history with a release in it. */
 export interface RecordedRelease extends SchemaRecord {
@@ -11,14 +14,28 @@ export interface RecordedRelease extends SchemaRecord {
   readonly firstWithSchema: number;
 }
 
+const results = new TextCache<RecordedRelease>();
+const historyTexts = new WeakMap<SchemaHistory, string>();
+
 /**
  * Adds a release to a copy of a history. One that is there already changes nothing, unless it defines a name that has
- * been dropped since.
+ * been dropped since. The result is frozen, since stores with equal histories and definitions share it.
  *
  * @param isIncomplete true if the log has files whose schemas the history may lack
  * @throws `SchemaIncompatible` if a later release has merged two names that this one defines
  */
 export function addRelease(before: SchemaHistory, definitions: Definitions, isIncomplete = false): RecordedRelease {
+  const { tables, events = [], drop, handlers, isInferred, prefersOwnNames } = definitions;
+  const options = [[...tables, ...events].map(optionsOf), drop, handlers, isInferred, prefersOwnNames, isIncomplete];
+  const history = getOrInsert(historyTexts, before, () => JSON.stringify(before));
+  return results.get([history, schemaText(definitions), JSON.stringify(options)].join('\n'), () => {
+    const result = withRelease(before, definitions, isIncomplete);
+    freezePlain(result);
+    return result;
+  });
+}
+
+function withRelease(before: SchemaHistory, definitions: Definitions, isIncomplete: boolean): RecordedRelease {
   const schema = schemaDigest(definitions);
   const options = optionsDigest(definitions);
   const isSame = (one: Release): boolean => one.schema === schema && one.options === options;
@@ -42,7 +59,7 @@ export function addRelease(before: SchemaHistory, definitions: Definitions, isIn
   }
   // The release that has written the log last reads it by the same aliases with an older version of memoir.
   const last = before.releases.at(-1);
-  if (last?.isInferred === true && last.schema === schema && Object.keys(ids).length === 0)
+  if (!isUnchanged && last?.isInferred === true && last.schema === schema && Object.keys(ids).length === 0)
     history.needsIds = before.needsIds;
   if (known === undefined) dropNames(drop, { history, defined: recorder.defined, isIncomplete });
   const firstWithSchema = history.releases.findIndex((one) => one.schema === schema);
@@ -70,11 +87,16 @@ function stored<D extends RowSchema>(definition: D): D {
   return { ...definition, aliases: [], row: storedShape(definition.row) };
 }
 
-function optionsDigest({ tables, events = [], drop = [], handlers = [] }: Definitions): string | undefined {
-  const options = [...tables, ...events].flatMap(({ name, aliases = [], row }) => [
+/** The aliases and defaults of a table or an event type. */
+function optionsOf({ name, aliases = [], row }: Definition): readonly unknown[] {
+  return [
     ...aliases.map((alias) => [name, alias]),
     ...Array.from(notesOf(row, name), ([path, notes]) => [name + path, notes.aliases ?? [], defaultText(notes)]),
-  ]);
+  ];
+}
+
+function optionsDigest({ tables, events = [], drop = [], handlers = [] }: Definitions): string | undefined {
+  const options = [...tables, ...events].flatMap(optionsOf);
   const all = [...options, ...(drop === 'all' ? [true] : new Set(drop)), ...handlers];
   const texts = all.map((one) => JSON.stringify(one)).sort();
   return texts.length === 0 ? undefined : digestOf(texts.join());

@@ -50,7 +50,8 @@ export class PlacedDefinition implements Placement {
     const digest = definitionDigest(definition);
     const release = identity?.definitions.find(([one]) => one === digest)?.[1] ?? -1;
     return new PlacedDefinition({
-      ...definition,
+      row: definition.row,
+      version: definition.version,
       ids: idsOf(record.ids, kind, definition.name),
       identity,
       release,

@@ -5,6 +5,8 @@ import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';
 /** Positions that `allPositions` visits. Types that are each used twice in the next have exponentially many. */
 const POSITIONS_MAX = 4096;
 
+const roots = new WeakMap<Shape, Position>();
+
 /**
  * A row, or a field at any depth of it. Lists, maps, tuples and unions are not a part of its path, so all objects in
  * them share their fields by name. A recursive type has its fields where it first occurs.
@@ -33,7 +35,8 @@ export class Position {
   }
 
   static ofRow(shape: Shape): Position {
-    return new Position(undefined, [{ name: '', shape, optional: false }], namedShapes(shape));
+    const row = { name: '', shape, optional: false };
+    return getOrInsert(roots, shape, () => new Position(undefined, [row], namedShapes(shape)));
   }
 
   /** True if it has plain data, and no objects with defined fields. */

@@ -19,10 +19,11 @@ import {
   type SchemaHistory,
 } from './schema-history.js';
 import { withoutTimers } from '../schema/timers-schema.js';
+import { getOrInsert } from '../../platform/maps.js';
 
-type Definition = (RowSchema | TableSchema) & { readonly aliases?: readonly string[] };
+export type Definition = (RowSchema | TableSchema) & { readonly aliases?: readonly string[] };
 
-/** What a release of a program defines. */
+/** What a release of a program defines. `addRelease` must have each member in the key of its cache. */
 export interface Definitions extends StoreSchema {
   readonly tables: readonly (TableSchema & Definition)[];
   readonly events: readonly Definition[] | undefined;
@@ -148,7 +149,7 @@ export class ReleaseRecorder {
   #versionOf(definition: Definition, { versions }: RootIdentity): RecordedVersion {
     const { version } = definition;
     const row = storedShape(definedPart(definition.row));
-    const key = 'primaryKey' in definition ? { primaryKey: definition.primaryKey, bare: definition.bare } : {};
+    const key = 'primaryKey' in definition ? { primaryKey: [...definition.primaryKey], bare: definition.bare } : {};
     const known = versions.find((one) => one.version === version);
     if (known !== undefined) return this.#isGoingBack ? known : Object.assign(known, { row }, key);
     versions.push({ version, since: this.#release, resultIds: {}, ids: {}, row, ...key });
@@ -212,7 +213,9 @@ function refuseMerged(claims: ReadonlyMap<string, Claim<Identity>>, together: re
   }
 }
 
+const storedShapes = new WeakMap<Shape, Shape>();
+
 /** Without aliases and defaults. */
 export function storedShape(row: Shape): Shape {
-  return JSON.parse(shapeToJson(row)) as Shape;
+  return getOrInsert(storedShapes, row, () => JSON.parse(shapeToJson(row)) as Shape);
 }

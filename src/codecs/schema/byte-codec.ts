@@ -10,7 +10,7 @@ export interface ByteCodec {
   /** The codec's name. File headers record it, so that a reader knows which codec it needs. */
   readonly name: string;
   /**
-   * Compiles the encoder and decoder of rows.
+   * Compiles the encoder and decoder of rows. All stores with this codec and an equal shape may share the result.
    *
    * @param namespace the Avro namespace of the table, to which the names in `shape` are relative
    */

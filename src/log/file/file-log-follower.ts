@@ -337,7 +337,9 @@ class FileFollower implements FollowedLog, IndexableLog {
 
   /** True if the file still has what was read of it. A power cut can undo an append that was read before its sync. */
   async #hasRead({ header, size }: Segment, file: DiskFile, fileSize: number): Promise<boolean> {
-    if (fileSize < size || !equalBytes(await readRange(file, 0, header.bytes.length), header.bytes)) return false;
+    // The header ends with its sync marker, which is a hash of the rest.
+    const { size: end, syncMarker } = header;
+    if (fileSize < size || !equalBytes(await readRange(file, end - syncMarker.length, end), syncMarker)) return false;
     return equalBytes(await readRange(file, size - this.#tail.length, size), this.#tail);
   }
 

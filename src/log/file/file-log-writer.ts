@@ -26,7 +26,7 @@ import { accessTo, syncAccessTo, type Access } from './lock/fenced-disk.js';
 import type { WriterLock } from './lock/writer-lock.js';
 import type { RecoveredLog } from './recovery/crash-recovery.js';
 import { nextSegment } from './segments/next-segment.js';
-import { parseDigest } from './segments/segment-header.js';
+import { headerBytes, parseDigest } from './segments/segment-header.js';
 import { SegmentList } from './segments/segment-list.js';
 import type { Segment } from './segments/segment.js';
 import { FileSnapshotStore } from './snapshots/file-snapshot-store.js';
@@ -300,7 +300,7 @@ export class FileLog implements ByteLog, IndexableLog {
     const { dir } = this.#settings;
     if (segment !== this.#list.newest) {
       yield* this.#closeTail();
-      yield* createSteps(disk, dir, segment.name, segment.header.bytes);
+      yield* createSteps(disk, dir, segment.name, headerBytes(segment.header));
       this.#list.add(segment);
       this.#startsSegment = false;
     }

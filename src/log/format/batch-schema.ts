@@ -8,6 +8,8 @@ import { BatchDecoder, BatchEncoder } from './batch-coder.js';
 import type { WrittenSchema } from '../byte-log.js';
 import { needsHistory } from '../../codecs/evolution/unknown-fields.js';
 import { schemaNotes } from './schema-notes.js';
+import { getOrInsert } from '../../platform/maps.js';
+import { TextCache } from '../../platform/text-cache.js';
 
 const STREAMS_NOTE = 'memoir.streams';
 const IDS_NOTE = 'memoir.ids';
@@ -30,8 +32,26 @@ export interface BatchFormat {
   readonly schema: WrittenSchema;
 }
 
+const formats = new WeakMap<ByteCodec, TextCache<Omit<BatchFormat, 'encoder'>>>();
+
+/** Equal schemas share all but the encoder, whose buffer has the bytes of batches. */
 export function batchFormat(codec: ByteCodec, schema: StoreSchema): BatchFormat {
   const encoder = new BatchEncoder(codec, schema);
+  const described = schemaNotes(schema);
+  const ofCodec = getOrInsert(formats, codec, () => new TextCache());
+  const shared = ofCodec.get(Object.values(described).join('\n'), () => ({
+    decoder: new BatchDecoder(unconvertedReaders(codec, schema)),
+    schema: writtenSchema(codec, schema, encoder, described),
+  }));
+  return { encoder, decoder: shared.decoder, schema: shared.schema };
+}
+
+function writtenSchema(
+  codec: ByteCodec,
+  schema: StoreSchema,
+  encoder: BatchEncoder,
+  described: WrittenSchema['notes'],
+): WrittenSchema {
   const fields = [
     { name: 'length', type: { type: 'fixed', name: 'memoir.Length', size: 4 } },
     ...encoder.fields,
@@ -39,7 +59,6 @@ export function batchFormat(codec: ByteCodec, schema: StoreSchema): BatchFormat 
     { name: 'crc', type: { type: 'fixed', name: 'memoir.Crc', size: 4 } },
   ];
   const avro = JSON.stringify({ type: 'record', name: 'memoir.Batch', fields });
-  const described = schemaNotes(schema);
   const fingerprint = toHex(hash128(new TextEncoder().encode([codec.name, ...Object.values(described)].join(' '))));
   const notes: Record<string, string> = {
     'memoir.codec': codec.name,
@@ -48,6 +67,13 @@ export function batchFormat(codec: ByteCodec, schema: StoreSchema): BatchFormat 
   };
   if (schema.tables.some(({ name }) => name === EVENTS_TABLE)) notes[STREAMS_NOTE] = 'state';
   if (needsHistory(schema)) notes[IDS_NOTE] = 'needed';
-  const decoder = new BatchDecoder(unconvertedReaders(codec, schema));
-  return { encoder, decoder, schema: { avro, notes, fingerprint } };
+  return { avro, notes, fingerprint };
+}
+
+const interned = new TextCache<WrittenSchema>();
+
+/** One object for equal schemas, whose texts take a kilobyte for each table. */
+export function internSchema(schema: WrittenSchema): WrittenSchema {
+  const texts = [schema.fingerprint, schema.avro, ...Object.entries(schema.notes).flat()];
+  return interned.get(texts.map((text) => `${text.length} ${text}`).join(''), () => schema);
 }

@@ -8,6 +8,7 @@ import { eventNamespace, type RowSchema } from '../../codecs/schema/store-schema
 import { getOrInsert } from '../../platform/maps.js';
 import type { AnyEvent } from '../batch.js';
 import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
+import { rowCoder } from '../../codecs/schema/row-coder.js';
 
 /** An event whose type the definitions lack. It is left out of its batch, but counts in its stream. */
 export interface SkippedEvent {
@@ -41,14 +42,17 @@ export function omittedFrom(events: readonly AnyEvent[]): OmittedEvents | undefi
  * in a stream, or null.
  */
 export class EventEncoder {
-  /** The Avro schema of the array. */
-  readonly schema: unknown;
   readonly #types: ReadonlyMap<string, { readonly branch: number; readonly coder: RowCoder }>;
 
   constructor(codec: ByteCodec, schema: readonly RowSchema[]) {
-    const coders = schema.map(({ name, row }) => codec.coder(row, eventNamespace(name)));
+    const coders = schema.map(({ name, row }) => rowCoder(codec, row, eventNamespace(name)));
     this.#types = new Map(schema.map(({ name }, branch) => [name, { branch, coder: coders[branch]! }]));
-    this.schema = { type: 'array', items: schema.map(({ name }, i) => eventSchema(name, coders[i]!, i === 0)) };
+  }
+
+  /** The Avro schema of the array. */
+  get schema(): unknown {
+    const items = Array.from(this.#types, ([name, { branch, coder }]) => eventSchema(name, coder, branch === 0));
+    return { type: 'array', items };
   }
 
   write(events: readonly AnyEvent[], to: ByteWriter): void {

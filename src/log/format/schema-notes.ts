@@ -3,6 +3,8 @@ import { readSchema, schemaText, type StoreSchema } from '../../codecs/schema/st
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { MemoirError } from '../../platform/errors.js';
+import { TextCache } from '../../platform/text-cache.js';
+import { freezePlain } from '../../codecs/values/plain-data.js';
 
 type Notes = Readonly<Record<string, string>>;
 
@@ -23,9 +25,17 @@ export function codecOf(notes: Notes, own: ByteCodec): ByteCodec {
   throw new MemoirError('FormatUnknown', `batches were written with the codec ${name}: pass it as { codec }`);
 }
 
-/** @throws a `ValueError` `Damaged` */
+const schemas = new TextCache<StoreSchema>();
+
+/** Equal notes share the result. @throws a `ValueError` `Damaged` */
 export function schemaInNotes(notes: Notes): StoreSchema {
-  const schema = readSchema(notes[SCHEMA] ?? '');
+  const text = notes[SCHEMA] ?? '';
   const history = notes[HISTORY_NOTE];
-  return history === undefined ? schema : { ...schema, record: recordFromJson(history) };
+  return schemas.get(`${history?.length ?? -1} ${history ?? ''}${text}`, () => {
+    const schema = readSchema(text);
+    if (history === undefined) return schema;
+    const record = recordFromJson(history);
+    freezePlain(record);
+    return { ...schema, record };
+  });
 }

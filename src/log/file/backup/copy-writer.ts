@@ -7,7 +7,7 @@ import type { Host } from '../host/host.js';
 import { removeShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import type { EntryRef } from '../segments/hash-chain.js';
 import { nextSegment } from '../segments/next-segment.js';
-import { saltFor } from '../segments/segment-header.js';
+import { headerBytes, saltFor } from '../segments/segment-header.js';
 import { checkBodies, encodeGroup } from '../segments/segment-writer.js';
 import type { Segment } from '../segments/segment.js';
 import { FileSnapshotStore } from '../snapshots/file-snapshot-store.js';
@@ -84,7 +84,7 @@ export class CopyWriter implements CopyTarget {
     if (segment === newest) return segment;
     await this.#writeSegment();
     this.#segment = segment;
-    this.#chunks = [segment.header.bytes];
+    this.#chunks = [headerBytes(segment.header)];
     // The marker may be all that tells the lineage and the first offset. The header takes that over.
     if (this.#hasMarker) await writeAtomically(this.#host.disk, this.#dir, segment.name, this.#chunks);
     return segment;

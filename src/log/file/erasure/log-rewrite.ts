@@ -12,6 +12,7 @@ import { writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import { forEachFrame, HashChain, type EntryRef } from '../segments/hash-chain.js';
 import { endFormat1 } from '../segments/next-segment.js';
 import {
+  headerBytes,
   canContinue,
   encodeSegmentHeader,
   SALTED_FORMAT,
@@ -175,7 +176,7 @@ export class FolderRewrite {
       const header = this.#headerFor(old.header, isLast ? offsetOfBody(entry!.body) : old.header.erasure);
       const made = new Segment(header);
       const chunks = async function* (rewrite: FolderRewrite): AsyncGenerator<Uint8Array> {
-        yield header.bytes;
+        yield headerBytes(header);
         for await (const block of blocksOf(file, old)) yield rewrite.#rewriteBlock(block, changes, made);
         if (isLast) yield rewrite.#append(made, entry!);
       };
@@ -202,9 +203,9 @@ export class FolderRewrite {
     const base = last.offset + 1;
     const previous = last.digest;
     const fields = { base, previous, lineage, policy, schema, format: SALTED_FORMAT, erasure: base, isKept };
-    const made = new Segment(this.#headerFor({ ...fields, bytes: previous, syncMarker: previous }, base));
+    const made = new Segment(this.#headerFor({ ...fields, size: 0, syncMarker: previous }, base));
     const block = this.#append(made, entry);
-    await this.#write(made.name, [made.header.bytes, block]);
+    await this.#write(made.name, [headerBytes(made.header), block]);
     this.#add(made);
   }
 

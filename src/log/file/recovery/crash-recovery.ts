@@ -10,7 +10,7 @@ import { damagedError } from '../files/file-errors.js';
 import type { DiskFile } from '../host/disk.js';
 import { SHUTDOWN_MARKER, segmentsIn } from '../files/file-names.js';
 import type { Host } from '../host/host.js';
-import { readSegmentHeader, type SegmentHeader } from '../segments/segment-header.js';
+import { headerBytes, readSegmentHeader, type SegmentHeader } from '../segments/segment-header.js';
 import { SegmentError } from '../segments/segment-reader.js';
 import { Segment, type SegmentExtent } from '../segments/segment.js';
 import type { FoundFolder } from '../lock/lock-record.js';
@@ -174,7 +174,7 @@ async function rewriteTail(
   { mayBeTorn, isCopy }: TailState,
 ): Promise<void> {
   const size = await file.size();
-  await writeAll(target, segment.header.bytes, 0);
+  await writeAll(target, headerBytes(segment.header), 0);
   try {
     const hasFreeSpace = await segment.scan(file, size, host.digest, (bytes, at) => writeAll(target, bytes, at));
     // The end of a copy can be newer than the free space before it.

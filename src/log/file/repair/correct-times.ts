@@ -10,7 +10,13 @@ import { commitReplacement, replacementFolder } from '../recovery/replacement-fi
 import { readShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import { forEachFrame, HashChain, type EntryRef } from '../segments/hash-chain.js';
 import { endFormat1 } from '../segments/next-segment.js';
-import { encodeSegmentHeader, readSegmentHeader, saltFor, type SegmentHeader } from '../segments/segment-header.js';
+import {
+  headerBytes,
+  encodeSegmentHeader,
+  readSegmentHeader,
+  saltFor,
+  type SegmentHeader,
+} from '../segments/segment-header.js';
 import { blocksOf } from '../segments/segment-reader.js';
 import { encodeGroup } from '../segments/segment-writer.js';
 import { runInSlices } from './file-report.js';
@@ -82,7 +88,7 @@ async function correctSegment(
     let last: EntryRef = { offset: header.base - 1, digest: header.previous };
     const original = new HashChain({ offset: old.base - 1, digest: old.previous }, host.digest);
     const chunks = async function* (): AsyncGenerator<Uint8Array> {
-      yield header.bytes;
+      yield headerBytes(header);
       for await (const block of blocksOf(file, { header: old, size })) {
         const { bytes, end } = block;
         const bodies: Uint8Array[] = [];

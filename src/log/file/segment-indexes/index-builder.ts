@@ -49,7 +49,7 @@ export class IndexBuilder {
   constructor(parts: IndexParts, end: IndexEnd | undefined) {
     const { base, header } = parts.segment;
     this.#parts = parts;
-    this.end = end ?? { size: header.bytes.length, last: { offset: base - 1, digest: header.previous }, tail: NO_TAIL };
+    this.end = end ?? { size: header.size, last: { offset: base - 1, digest: header.previous }, tail: NO_TAIL };
   }
 
   /** Indexes the entries up to an offset, and to the end of its block. @throws SegmentError, or what `source` does */

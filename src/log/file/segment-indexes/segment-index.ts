@@ -43,7 +43,7 @@ export class SegmentIndex {
   /** The size of the entries that are not in the file, and of those that are not in memory either. */
   get unsavedBytes(): number {
     const { size, header } = this.#parts.segment;
-    return size - (this.head?.extent.size ?? header.bytes.length);
+    return size - (this.head?.extent.size ?? header.size);
   }
 
   get unindexedBytes(): number {

@@ -1,7 +1,7 @@
 import { blockOf } from '../../../codecs/bytes/avro-container.js';
 import { writeAtomically } from '../files/atomic-write.js';
 import type { Disk } from '../host/disk.js';
-import { encodeSegmentHeader } from './segment-header.js';
+import { headerBytes, encodeSegmentHeader } from './segment-header.js';
 import { blocksOf } from './segment-reader.js';
 import { Segment } from './segment.js';
 
@@ -13,7 +13,7 @@ export async function markKept(disk: Disk, dir: string, old: Segment): Promise<S
   const marked = new Segment(encodeSegmentHeader({ ...old.header, isKept: true }));
   const file = await disk.open(`${dir}/${old.name}`, 'read');
   async function* chunks(): AsyncGenerator<Uint8Array> {
-    let pending = [marked.header.bytes];
+    let pending = [headerBytes(marked.header)];
     let written = 0;
     for await (const { count, bytes, from, end } of blocksOf(file, old)) {
       const block = blockOf(count, bytes.subarray(from, end), marked.header.syncMarker);

@@ -3,7 +3,14 @@ import { sealed } from '../erasure/sealed-schema.js';
 import { writeAtomically } from '../files/atomic-write.js';
 import type { Disk } from '../host/disk.js';
 import type { EntryRef } from './hash-chain.js';
-import { canContinue, encodeSegmentHeader, SALTED_FORMAT, SEGMENT_FORMAT, type FsyncPolicy } from './segment-header.js';
+import {
+  headerBytes,
+  canContinue,
+  encodeSegmentHeader,
+  SALTED_FORMAT,
+  SEGMENT_FORMAT,
+  type FsyncPolicy,
+} from './segment-header.js';
 import { Segment } from './segment.js';
 
 export interface NextEntry {
@@ -34,5 +41,5 @@ export function nextSegment(newest: Segment | undefined, isFull: boolean, entry:
  */
 export async function endFormat1(disk: Disk, dir: string, entry: NextEntry): Promise<void> {
   const { name, header } = nextSegment(undefined, false, entry);
-  await writeAtomically(disk, dir, name, [header.bytes]);
+  await writeAtomically(disk, dir, name, [headerBytes(header)]);
 }

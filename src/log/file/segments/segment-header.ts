@@ -4,7 +4,7 @@ import { containerHead, readHead } from '../../../codecs/bytes/avro-container.js
 import { toHex } from '../../../codecs/bytes/hex.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import type { WrittenSchema } from '../../byte-log.js';
-import { hasStreamState, needsIds } from '../../format/batch-schema.js';
+import { hasStreamState, internSchema, needsIds } from '../../format/batch-schema.js';
 import { DIGEST_BYTES } from '../../format/frame.js';
 import type { DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
@@ -31,7 +31,8 @@ export interface SegmentHeaderFields {
 }
 
 export interface SegmentHeader extends SegmentHeaderFields {
-  readonly bytes: Uint8Array;
+  /** The number of its bytes. They are seldom needed, so `headerBytes` encodes them again. */
+  readonly size: number;
   readonly syncMarker: Uint8Array;
 }
 
@@ -61,7 +62,16 @@ const SEGMENT_FIELDS = ['kind', 'format', 'lineage', 'base', 'previous', 'fsync'
 );
 
 export function encodeSegmentHeader(head: SegmentHeaderFields): SegmentHeader {
-  const { bytes, sync: syncMarker } = containerHead(head.schema.avro, {
+  const { bytes, sync } = encodeFields(head);
+  return { ...head, size: bytes.length, syncMarker: sync };
+}
+
+export function headerBytes(header: SegmentHeader): Uint8Array {
+  return encodeFields(header).bytes;
+}
+
+function encodeFields(head: SegmentHeaderFields): ReturnType<typeof containerHead> {
+  return containerHead(head.schema.avro, {
     ...head.schema.notes,
     'memoir.fingerprint': head.schema.fingerprint,
     'memoir.kind': 'log',
@@ -73,7 +83,6 @@ export function encodeSegmentHeader(head: SegmentHeaderFields): SegmentHeader {
     ...(head.erasure > 0 && { 'memoir.erasure': String(head.erasure) }),
     ...(head.isKept && { 'memoir.keep': 'all' }),
   });
-  return { ...head, bytes, syncMarker };
 }
 
 function formatName({ format, schema }: SegmentHeaderFields): string {
@@ -142,7 +151,7 @@ export function parseSegmentHeader(bytes: Uint8Array): SegmentHeader {
   if (!FORMATS.includes(format)) throw new NewerFormatError(format);
   const base = Number(notes.get('memoir.base'));
   const fsync = notes.get('memoir.fsync');
-  const head = encodeSegmentHeader({
+  const fields: SegmentHeaderFields = {
     format: Object.keys(WITH_IDS).find((plain) => [WITH_STREAMS[plain], WITH_IDS[plain]].includes(format)) ?? format,
     base,
     lineage: notes.get('memoir.lineage') ?? '',
@@ -150,15 +159,16 @@ export function parseSegmentHeader(bytes: Uint8Array): SegmentHeader {
     policy: fsync === 'always' || fsync === 'timed' ? fsync : 'never',
     erasure: Number(notes.get('memoir.erasure') ?? 0),
     isKept: notes.get('memoir.keep') === 'all',
-    schema: {
+    schema: internSchema({
       avro: schema,
       notes: Object.fromEntries([...notes].filter(([name]) => !SEGMENT_FIELDS.includes(name))),
       fingerprint: notes.get('memoir.fingerprint') ?? '',
-    },
-  });
+    }),
+  };
+  const head = encodeFields(fields);
   if (!Number.isSafeInteger(base) || !equalBytes(head.bytes, bytes.subarray(0, reader.at)))
     throw new SegmentError('has a damaged header', 0);
-  return head;
+  return { ...fields, size: head.bytes.length, syncMarker: head.sync };
 }
 
 export function parseDigest(text: string): Uint8Array {

@@ -133,9 +133,9 @@ export async function* blocksOf(
   {
     header,
     size,
-  }: { readonly header: { readonly bytes: Uint8Array; readonly syncMarker: Uint8Array }; readonly size: number },
+  }: { readonly header: { readonly size: number; readonly syncMarker: Uint8Array }; readonly size: number },
 ): AsyncGenerator<SegmentBlock, void, undefined> {
-  const reader = new SegmentReader(file, header.syncMarker, header.bytes.length, size);
+  const reader = new SegmentReader(file, header.syncMarker, header.size, size);
   do {
     for (let block = reader.next(); block !== undefined; block = reader.next()) yield block;
   } while (await reader.fill());

@@ -31,7 +31,7 @@ export class Segment {
   constructor(head: SegmentHeader) {
     this.name = segmentName(head.base);
     this.header = head;
-    this.#size = head.bytes.length;
+    this.#size = head.size;
     this.#last = { offset: head.base - 1, digest: head.previous };
   }
 
@@ -70,7 +70,7 @@ export class Segment {
 
   /** The range of whole blocks that holds the entries between two offsets. */
   rangeOf(first: number, last: number): { readonly from: number; readonly to: number } {
-    const from = this.#index[2 * pairsUpTo(this.#index, first) - 1] ?? this.header.bytes.length;
+    const from = this.#index[2 * pairsUpTo(this.#index, first) - 1] ?? this.header.size;
     return { from, to: this.#index[2 * pairsUpTo(this.#index, last) + 1] ?? this.#size };
   }
 
