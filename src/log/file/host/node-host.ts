@@ -2,6 +2,7 @@ import { hash, randomBytes } from 'node:crypto';
 import { readFileSync, readlinkSync, watch } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
+import { performance } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers/promises';
 import { threadId } from 'node:worker_threads';
 
@@ -33,13 +34,23 @@ export function nodeHost(): Host {
       const timer = setTimeout(then, ms);
       return () => clearTimeout(timer);
     },
-    every(ms, then) {
-      const timer = setInterval(then, ms).unref();
-      return () => clearInterval(timer);
-    },
+    every,
     pause: () => setImmediate(),
     watch: watchDir,
   };
+}
+
+/** Repeated work runs up to this much earlier, in ms, so that the process wakes up once for many logs. */
+const TICK_MS = 25;
+
+function every(ms: number, then: () => void): () => void {
+  const schedule = (): NodeJS.Timeout => setTimeout(run, ms - Math.floor(performance.now() % TICK_MS)).unref();
+  const run = (): void => {
+    timer = schedule();
+    then();
+  };
+  let timer = schedule();
+  return () => clearTimeout(timer);
 }
 
 /** The first 16 bytes of the SHA-256. Reading the hash as a binary string takes half the time of a Buffer. */

@@ -3,7 +3,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
 import { SerialQueue } from '../../../platform/serial-queue.js';
 import { runSteps, runStepsNow, type Steps } from '../../../platform/steps.js';
-import { readIfExists, removeIfExists, writeAll, writeSteps } from '../files/atomic-write.js';
+import { readIfExists, readRange, removeIfExists, writeAll, writeSteps } from '../files/atomic-write.js';
 import { refusedError } from '../files/file-errors.js';
 import { segmentsIn, snapshotsIn, TEMPORARY_SUFFIX } from '../files/file-names.js';
 import { hasCode, type Disk, type DiskFile, type SyncDisk, type SyncDiskFile } from '../host/disk.js';
@@ -246,9 +246,21 @@ export class WriterLock {
   async #beat(): Promise<void> {
     try {
       // Files that are copied into the folder can overwrite the lock.
-      if ((await this.isHeld()) && (await this.#isUnchanged())) await this.#renew();
+      if ((await this.#isIntact()) || ((await this.isHeld()) && (await this.#isUnchanged()))) await this.#renew();
     } catch {
       // The disk may recover. Appends check the lock themselves.
+    }
+  }
+
+  /** A quick check that reads the open file, if that is still the one at the path. False if it cannot tell. */
+  async #isIntact(): Promise<boolean> {
+    try {
+      const identity = await this.#host.disk.identity?.(this.#path);
+      if (identity === undefined || identity.inode !== this.#record.inode) return false;
+      if (otherFile(this.#record, identity) !== undefined || identity.bytes !== this.#written.length) return false;
+      return equalBytes(await readRange(this.#file, 0, identity.bytes), this.#written) && !this.#isLost;
+    } catch {
+      return false;
     }
   }
 
