@@ -38,8 +38,7 @@ export class EncodedLog extends MemoryLog {
   keepBytes(body: Uint8Array, fingerprint: string): void {
     const segment = segmentOf(this.head);
     const index = indexInSegment(this.head);
-    // Most small stores never fill their first segment. The others encode it again.
-    if (index === 0 && segment > 0) this.#bytes.set(segment, new SegmentBytes(fingerprint, SEGMENT_BATCHES));
+    if (index === 0) this.#bytes.set(segment, new SegmentBytes(fingerprint, SEGMENT_BATCHES));
     if (this.#bytes.get(segment)?.add(index, body, fingerprint) === false) this.#bytes.delete(segment);
   }
 

@@ -139,8 +139,9 @@ const KEPT_BYTES_MAX = 1 << 20;
 /** The bytes of the batches in a segment that is being filled, as a durable log needs them anyway. */
 export class SegmentBytes {
   readonly #fingerprint: string;
-  readonly #to = new ByteWriter(1 << 12);
-  readonly #starts: Uint32Array;
+  readonly #to = new ByteWriter();
+  readonly #starts = [0];
+  readonly #countMax: number;
   #count = 0;
 
   /**
@@ -149,7 +150,7 @@ export class SegmentBytes {
    */
   constructor(fingerprint: string, count: number) {
     this.#fingerprint = fingerprint;
-    this.#starts = new Uint32Array(count + 1);
+    this.#countMax = count;
   }
 
   /** Returns false if the bytes of a batch before are missing, or have another schema, or all of them are too many. */
@@ -163,7 +164,7 @@ export class SegmentBytes {
 
   /** The segment, or undefined if it is not full or the schema has changed since. */
   toSegment(codec: SegmentCodec): EncodedSegment | undefined {
-    if (codec.fingerprint !== this.#fingerprint || this.#count < this.#starts.length - 1) return undefined;
-    return new EncodedSegment(this.#to.since(0), this.#starts, codec);
+    if (codec.fingerprint !== this.#fingerprint || this.#count < this.#countMax) return undefined;
+    return new EncodedSegment(this.#to.since(0), new Uint32Array(this.#starts), codec);
   }
 }

@@ -18,10 +18,7 @@ const ENTRY_BYTES = 96;
 /** An index with any number of keys per row, computed and stored, so that callbacks run once per row. */
 export class ExpressionIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   readonly tree = new OrderedTree(this);
-  readonly history = new IndexHistory(
-    (key: Key) => key,
-    () => undefined,
-  );
+  readonly history = new IndexHistory<Key>({ keyOf: (key) => key, rowOf: () => undefined });
   readonly #hash: UniqueKeyMap | undefined;
   readonly #primaryKeyOf: (row: Row) => Key;
   /** The number of primary key parts at the end of a full key. */

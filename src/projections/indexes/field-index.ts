@@ -19,17 +19,14 @@ const removedEntry = new EntryArray(1);
 /** An index whose keys are fields of the row. An entry's ref is the slot of its row, from which the key is read. */
 export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   readonly tree = new OrderedTree(this);
-  readonly history = new IndexHistory(
-    (row: Row) => this.#keyOf(row),
-    (row) => row,
-  );
+  readonly history = new IndexHistory<Row>(this);
   readonly #hash: UniqueKeyMap | undefined;
   readonly #rows: ChunkedArray<Row>;
   readonly #fields: readonly string[];
   /** Its own fields whose values may not be key parts. */
   readonly #checked: readonly string[];
   readonly width: number;
-  #hashedRow: Row = {};
+  #hashedRow: Row | undefined;
   #rowHash = 0;
   changedAt = 0;
   possibleDuplicates: number[] | undefined;
@@ -49,8 +46,9 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
     assert(plan.fields !== undefined, 'a field index has fields');
     this.#rows = rows;
     this.width = plan.fields.length;
-    this.#fields = [...plan.fields, ...primaryKey];
-    this.#checked = plan.fields.filter((name) => !isAlwaysKeyPart(shape, name));
+    // `concat` and `slice` allocate no spare room, unlike a spread and `filter`.
+    this.#fields = plan.fields.concat(primaryKey);
+    this.#checked = plan.fields.filter((name) => !isAlwaysKeyPart(shape, name)).slice();
     this.#hash = hashed ? new UniqueKeyMap(this, this.width) : undefined;
   }
 
@@ -63,7 +61,7 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   }
 
   fullKey(ref: number): Key {
-    return this.#keyOf(this.#rows.at(ref)!);
+    return this.keyOf(this.#rows.at(ref)!);
   }
 
   encodePrefix(ref: number, skip: number, into: Float64Array): void {
@@ -75,7 +73,7 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   }
 
   keysOf(row: Row): readonly Key[] {
-    return this.#hasEntry(row) ? [this.#keyOf(row)] : [];
+    return this.#hasEntry(row) ? [this.keyOf(row)] : [];
   }
 
   hasKey(slot: number, key: Key, skipped: 0 | 1): boolean {
@@ -100,7 +98,7 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
     const hash = this.#hashOf(row);
     // Allocates the key only if the hash is found, which is rare.
     if (this.#hash!.find(hash, undefined, slot) < 0) return undefined;
-    const key = this.#keyOf(row);
+    const key = this.keyOf(row);
     const other = this.#hash!.find(hash, key, slot);
     return other < 0 ? undefined : { slot: other, key: key.slice(0, this.width) };
   }
@@ -195,7 +193,12 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
     return true;
   }
 
-  #keyOf(row: Row): Key {
+  rowOf(row: Row): Row {
+    return row;
+  }
+
+  /** The full key of a row that has an entry. */
+  keyOf(row: Row): Key {
     const fields = this.#fields;
     // Array literals, since a growing array allocates room for 17 elements at the first push.
     if (fields.length === 1) return [row[fields[0]!] as KeyPart];

@@ -1,5 +1,3 @@
-import type { Row } from '../../../codecs/definitions/index-definition.js';
-import type { Key } from '../../../codecs/keys/key.js';
 import { checkStack, hasStack } from '../../../platform/stack-guard.js';
 import type { EntryArray } from '../tree/entry-array.js';
 import { HistoryPartition, type SourceReader } from './history-partition.js';
@@ -49,6 +47,9 @@ export interface HistoryContents {
   readonly nextDrop: number;
 }
 
+/** Stands in for the queue of an index that has never removed an entry. It stays empty. */
+const NO_REMOVALS = new RemovalQueue<unknown>();
+
 /** By level: the entries being flushed. Shared, since only one index flushes at a time. */
 const buffers = LIFETIMES_MAX.map(() => new PartitionBuffer<unknown>());
 
@@ -66,7 +67,7 @@ const buffers = LIFETIMES_MAX.map(() => new PartitionBuffer<unknown>());
  */
 export class IndexHistory<S> implements AnyIndexHistory {
   readonly #sources: SourceReader<S>;
-  readonly #pending = new RemovalQueue<S>();
+  #pending = NO_REMOVALS as RemovalQueue<S>;
   /** The number of pending entries that earlier transactions removed. */
   #committed = 0;
   /** By level: the partitions, oldest first. */
@@ -78,12 +79,8 @@ export class IndexHistory<S> implements AnyIndexHistory {
   /** No partition can be dropped below this floor. */
   #nextDrop = Infinity;
 
-  /**
-   * @param keyOf reads the full key of an entry from its source
-   * @param rowOf returns the row of an entry, if that is the source
-   */
-  constructor(keyOf: (source: S) => Key, rowOf: (source: S) => Row | undefined) {
-    this.#sources = { keyOf, rowOf };
+  constructor(sources: SourceReader<S>) {
+    this.#sources = sources;
   }
 
   get size(): number {
@@ -103,6 +100,7 @@ export class IndexHistory<S> implements AnyIndexHistory {
    * numbers from the tree. `since` is when the entry's last row was written, which may be after it was added.
    */
   add(source: S, slot: number, entry: EntryArray, removed: number, since: number): void {
+    if (this.#pending === NO_REMOVALS) this.#pending = new RemovalQueue();
     this.#pending.push(source, slot, entry, removed, since);
     if (entry.addedAt(0) < removed) this.#revision++;
   }

@@ -1,6 +1,6 @@
-import { EntryArray, NO_FLOATS } from '../tree/entry-array.js';
+import { EntryArray } from '../tree/entry-array.js';
 
-/** The capacity after the first entry: most indexes remove few entries. Each further chunk doubles the capacity … */
+/** Initial capacity: most indexes remove few entries. Each further chunk doubles the capacity … */
 const CAPACITY_MIN = 8;
 
 /** … up to this. */
@@ -18,7 +18,7 @@ class RemovalChunk<S> {
 
   constructor(readonly capacity: number) {
     this.entries = new EntryArray(capacity);
-    this.times = capacity === 0 ? NO_FLOATS : new Float64Array(2 * capacity);
+    this.times = new Float64Array(2 * capacity);
   }
 
   get bytes(): number {
@@ -38,7 +38,7 @@ class RemovalChunk<S> {
  */
 export class RemovalQueue<S> {
   /** Oldest first. Only a single chunk may be empty. */
-  readonly #chunks = [new RemovalChunk<S>(0)];
+  readonly #chunks = [new RemovalChunk<S>(CAPACITY_MIN)];
   /** The full-size chunk that was emptied last, for reuse. */
   #spare: RemovalChunk<S> | undefined;
   #length = 0;
@@ -67,9 +67,8 @@ export class RemovalQueue<S> {
   push(source: S, slot: number, entry: EntryArray, removed: number, since: number): void {
     let chunk = this.#chunks.at(-1)!;
     if (chunk.end === chunk.capacity) {
-      const index = chunk.capacity === 0 ? 0 : this.#chunks.length;
       chunk = this.#newChunk(chunk.capacity);
-      this.#chunks[index] = chunk;
+      this.#chunks.push(chunk);
     }
     const at = chunk.end++;
     chunk.entries.copyAs(slot, entry, 0, at);
@@ -135,7 +134,7 @@ export class RemovalQueue<S> {
   #newChunk(before: number): RemovalChunk<S> {
     const spare = this.#spare;
     this.#spare = undefined;
-    return spare ?? new RemovalChunk(Math.min(Math.max(2 * before, CAPACITY_MIN), CAPACITY_MAX));
+    return spare ?? new RemovalChunk(Math.min(2 * before, CAPACITY_MAX));
   }
 
   /** Removes an empty chunk, unless it is the only one. */

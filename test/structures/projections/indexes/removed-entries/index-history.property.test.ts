@@ -21,10 +21,7 @@ interface RemovedEntry {
 /** Compares an index history with a list of removed entries. Transactions undo some removals, and the floor rises. */
 class IndexHistoryTest implements ModelTest {
   readonly #random: TestRandom;
-  readonly #history = new IndexHistory<Key>(
-    (key) => key,
-    () => undefined,
-  );
+  readonly #history = new IndexHistory<Key>({ keyOf: (key) => key, rowOf: () => undefined });
   /** Entries that some version from the floor on sees, in the order of removal. */
   #model: RemovedEntry[] = [];
   /** Entries that the running transaction removed. */
