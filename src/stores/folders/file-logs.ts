@@ -32,5 +32,8 @@ export function fileLogs(options: FileLogsOptions): StoreLogs<false> {
   const ofLog = { blockingWrites: false, ...options };
   // `fileLog` checks the values.
   const root = resolve(fileLog(ofLog).dir);
-  return { isShared: false, open: () => FolderCatalog.open({ root, logIn: (dir) => fileLog({ ...ofLog, dir }) }) };
+  return {
+    isShared: false,
+    open: () => FolderCatalog.open({ root, logIn: (dir, takeOver = false) => fileLog({ ...ofLog, dir, takeOver }) }),
+  };
 }

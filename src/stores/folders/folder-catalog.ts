@@ -23,7 +23,7 @@ import { WakeFiles } from './wake-files.js';
 
 export interface FolderCatalogOptions {
   readonly root: string;
-  readonly logIn: (dir: string) => LogPlan;
+  readonly logIn: (dir: string, takeOver?: boolean) => LogPlan;
 }
 
 export class FolderCatalog implements Catalog {
@@ -33,6 +33,8 @@ export class FolderCatalog implements Catalog {
   readonly #lock: WriterLock;
   readonly #wakeFiles: WakeFiles;
   readonly #claimed = new Set<string>();
+  /** Stores that a process left open before it fell silent. The root's lock has waited for it, so theirs need not. */
+  readonly #abandoned = new Set<string>();
   readonly #deleted = new Set<string>();
   readonly #queues = new Map<string, SerialQueue>();
 
@@ -55,6 +57,7 @@ export class FolderCatalog implements Catalog {
       lock = await acquireWriterLock(host, join(root, 'lock'));
       const catalog = new FolderCatalog(options, host.disk, lock);
       await catalog.#wakeFiles.load();
+      if (lock.found.hasSilentWriter) for (const name of catalog.#wakeFiles.due(0)) catalog.#abandoned.add(name);
       for (const name of await catalog.#namesIn('deleted')) catalog.#deleted.add(name);
       return catalog;
     } catch (error) {
@@ -90,7 +93,7 @@ export class FolderCatalog implements Catalog {
       await this.#wakeFiles.set(name, exists ? 0 : Infinity);
       if (!exists) return undefined;
       this.#claimed.add(name);
-      const log = this.#options.logIn(this.#pathOf('stores', name));
+      const log = this.#options.logIn(this.#pathOf('stores', name), this.#abandoned.delete(name));
       return { id: name, log, isOwner: true, isValid: () => true, release: (at) => this.#release(name, at) };
     });
   }

@@ -1,4 +1,4 @@
-import { readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { fileLogs } from 'memoir/stores';
@@ -48,4 +48,16 @@ it('completes a deletion that a crash has interrupted', async () => {
   const { teams } = await openTeams(logs);
   expect(await teams.has('gone')).toBe(false);
   await until(() => expect(readdirSync(dir, { recursive: true }).join()).not.toContain('gone'));
+});
+
+it('waits once for a silent process, not again for each store that it had open', async () => {
+  const { dir, logs } = await rootWith();
+  await (await openTeams(logs)).add('a', '1');
+  // The locks of a copy get no heartbeats, like those of a container that was killed.
+  const copy = scratch();
+  cpSync(dir, copy, { recursive: true });
+  const { ids } = await openTeams(fileLogs({ dir: copy }));
+  const start = performance.now();
+  expect(await ids('a')).toEqual(['1']);
+  expect(performance.now() - start).toBeLessThan(5000);
 });

@@ -37,10 +37,8 @@ export async function inspectLock(host: Host, path: string, takesOver = false): 
     if (record?.released === true) return foundBy(record, identity, false);
     const isAlive = record && (await isOwnerAlive(host, record, identity));
     const hasBeat = first !== undefined && !equalBytes(bytes, first);
-    if (record !== undefined && (isAlive === true || hasBeat)) {
-      if (takesOver && record.beat !== undefined) return foundBy(record, identity, true);
-      throw lockedError(host, path, record);
-    }
+    if (takesOver && record?.beat !== undefined && isAlive !== false) return foundBy(record, identity, true);
+    if (record !== undefined && (isAlive === true || hasBeat)) throw lockedError(host, path, record);
     // Releases without a heartbeat do not notice that they are taken over, so their files must not be written to.
     if (isAlive === false) return foundBy(record, identity, record!.beat === undefined);
     if (waited >= SILENCE_MS) return foundBy(record, identity, true);
