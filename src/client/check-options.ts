@@ -13,6 +13,7 @@ const OPTIONS: Readonly<Record<string, readonly [string, (value: unknown) => boo
   headers: ['an object, or a function that returns one', (headers) => isObject(headers) || isFunction(headers)],
   fetch: ['a function', isFunction],
   storage: ['a name', (name) => typeof name === 'string'],
+  store: ['a name', (name) => typeof name === 'string' && /^[^\p{Cc}\p{Cs}]+$/u.test(name)],
   lingerMs: ['a number of milliseconds', (ms) => typeof ms === 'number' && ms >= 0 && ms < 2 ** 31],
   mode: ["'development' or 'production'", (mode) => mode === 'development' || mode === 'production'],
   onError: ['a function', isFunction],

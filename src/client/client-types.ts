@@ -11,6 +11,11 @@ import type { Query, QueryPage } from '../entries/query.js';
 export interface ConnectOptions<S extends Tables, C, U extends User = User> {
   /** Where the handler of `serve` is mounted, such as `/api`. */
   readonly url: string | URL;
+  /**
+   * The name of the store, if the server has many. The server refuses requests for which its `storeOf` finds another
+   * one, so waiting commands never reach the wrong store.
+   */
+  readonly store?: string | undefined;
   /** The tables that the server has, or some of them. */
   readonly tables: S;
   /** The commands that `run` can call, by name: the same definitions as on the server. */
@@ -24,8 +29,8 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
   /** Replaces the global `fetch`, for example to send cookies to another origin. */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /**
-   * A name under which synced rows and waiting commands are saved in IndexedDB, separately for each user. By default,
-   * they are kept only in memory.
+   * A name under which synced rows and waiting commands are saved in IndexedDB, separately for each user and `store`.
+   * By default, they are kept only in memory.
    */
   readonly storage?: string;
   /** How long rows stay synced after the last subscriber of their query has left, in ms. Default: 5000. */

@@ -198,9 +198,9 @@ export class SyncedClient {
   }
 
   #openStorage(options: AnyOptions): ClientStorage | undefined {
-    const { storage: name, user } = options;
+    const { storage: name, user, store } = options;
     if (name === undefined || (isRelativeOnServer(options) && !('indexedDB' in globalThis))) return undefined;
-    return new ClientStorage(name, String(user.id), {
+    return new ClientStorage(store === undefined ? name : [name, store], String(user.id), {
       queue: this.#queue,
       source: this.#replica,
       restore: (state, rows) => this.#restore(state, rows),

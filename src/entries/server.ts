@@ -19,3 +19,4 @@ export type { ServerLimits } from '../server/limits.js';
 export type { Authenticate, Login } from '../server/login.js';
 export type { CommandRetention, Forward, Propose, RecordingOptions, ServeOptions } from '../server/options.js';
 export { serve, type ServerHandler, type StoreHandler } from '../server/serve.js';
+export type { ServeStoresOptions, StoreRequest } from '../server/stores/stores-options.js';

@@ -12,8 +12,6 @@ import { startBackgroundTimer } from './timer.js';
 
 const REAUTHENTICATE_MS = 60_000;
 
-type Found = Awaited<ReturnType<Authenticate>>;
-
 /** Calls the program's `authenticate`: for each request, and again while a stream is open. */
 export class Authenticator {
   readonly #authenticate: Authenticate;
@@ -38,7 +36,7 @@ export class Authenticator {
   async loginOf({ head, source }: Incoming): Promise<CheckedLogin> {
     const authenticate = this.#authenticate;
     const found = authenticate(head, source);
-    return checkLogin(isPromiseLike(found) ? await this.#withinLimit(found) : found);
+    return checkLogin(isPromiseLike(found) ? await this.withinLimit('authenticate', found) : found);
   }
 
   /**
@@ -53,6 +51,7 @@ export class Authenticator {
       if (context.isAborted) return;
       if (login.user.id !== context.user.id || !equalPlain(snapshotOf(login.user), user))
         throw loginEnded('the user of the login has changed: connect again');
+      if (login.store !== context.storeName) throw loginEnded('the store of the login has changed: connect again');
       context.expireAt(login.expires);
       schedule();
     };
@@ -65,12 +64,13 @@ export class Authenticator {
     context.onAbort(() => cancel());
   }
 
-  async #withinLimit(found: PromiseLike<Found>): Promise<Found> {
+  /** Waits for the result of the function in an option, for at most `msPerAuthentication`. */
+  async withinLimit<A>(option: string, found: PromiseLike<A>): Promise<A> {
     const { limits, onError } = this.#parts;
     let fail!: (error: unknown) => void;
     const failure = new Promise<never>((_, reject) => (fail = reject));
     const cancelTimer = startTimer(limits.msPerAuthentication, () => {
-      onError(new Error(`authenticate has not returned within ${limits.msPerAuthentication} ms`));
+      onError(new Error(`${option} has not returned within ${limits.msPerAuthentication} ms`));
       fail(timedOut(503, limits, 'msPerAuthentication'));
     });
     this.#pending.add(fail);
@@ -83,8 +83,8 @@ export class Authenticator {
   }
 }
 
-function isPromiseLike(found: ReturnType<Authenticate>): found is PromiseLike<Found> {
-  return typeof (found as Partial<PromiseLike<Found>> | undefined)?.then === 'function';
+export function isPromiseLike<A>(found: A | PromiseLike<A>): found is PromiseLike<A> {
+  return typeof (found as Partial<PromiseLike<A>> | undefined)?.then === 'function';
 }
 
 /** A random time in the second half of the interval, so that streams which open together are checked apart. */

@@ -21,5 +21,8 @@ export const host = {
   },
   randomBytes: (length: number): Uint8Array => crypto.getRandomValues(new Uint8Array(length)),
   fetch: (url: URL, init: RequestInit): Promise<Response> => fetch(url, init),
+  /** Unlike `fetch`, these can pass on the header Host. Every runtime that can open many stores has them. */
+  http: (protocol: string) =>
+    protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http'),
   logError: (error: unknown): void => console.error(error),
 };

@@ -23,12 +23,16 @@ export type Authenticate<U extends User = User> = (
 ) => Login<U> | undefined | null | PromiseLike<Login<U> | undefined | null>;
 
 /** Selects requests by their user, or by what `authenticate` has read, such as a cookie. */
-export type LoginSelector = (user: User, request: RequestHead) => boolean;
+export type LoginSelector = (user: User, request: RequestHead, store: string | undefined) => boolean;
 
 export interface CheckedLogin {
   readonly user: User;
   /** `Infinity` if it never expires. */
   readonly expires: number;
+  /** With many stores: the result of `storeOf`. */
+  readonly store?: string;
+  /** What limits count by, if that is not the id of the user. */
+  readonly userKey?: string | undefined;
 }
 
 /** RFC 9110 requires a challenge with 401. Browsers show no dialog for this one. */

@@ -49,5 +49,6 @@ export class OpenRequests {
 }
 
 function endIfSelected(context: RequestContext, selects: LoginSelector): void {
-  if (selects(context.user, context.incoming.head)) context.abort(loginEnded('the server has ended the login'));
+  if (selects(context.user, context.incoming.head, context.storeName))
+    context.abort(loginEnded('the server has ended the login'));
 }

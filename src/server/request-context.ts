@@ -3,6 +3,7 @@ import type { User } from '../protocol/caller.js';
 import type { Incoming } from './http/exchange.js';
 import { readJson } from './http/json-body.js';
 import { badRequest, ProblemError } from './http/problems.js';
+import type { ReceivedBody } from './http/request-body.js';
 import type { Limits } from './limits.js';
 import { loginExpired, type CheckedLogin } from './login.js';
 import type { Charge, MemoryAccount } from './resources/memory-account.js';
@@ -18,8 +19,14 @@ export interface RequestParts {
 /** An authenticated request, as a route gets it. */
 export class RequestContext {
   readonly user: User;
-  /** Limits count by this. */
+  /** Limits count by this. With many stores, it can differ from the id under which a store knows the user. */
   readonly userId: string;
+  /** Undefined unless the handler serves many stores. */
+  readonly storeName: string | undefined;
+  /** The body, if it was read before the route began. */
+  received: ReceivedBody | undefined;
+  /** Is told of each command that begins, which goes on even if the request aborts. */
+  onCommand: ((running: Promise<unknown>) => void) | undefined;
   readonly limits: Limits;
   readonly #parts: RequestParts;
   #expires = Infinity;
@@ -41,7 +48,8 @@ export class RequestContext {
     this.#parts = parts;
     this.limits = parts.limits;
     this.user = login.user;
-    this.userId = String(login.user.id);
+    this.userId = login.userKey ?? String(login.user.id);
+    this.storeName = login.store;
     this.expireAt(login.expires);
     incoming.onDisconnect(() => this.abort());
   }

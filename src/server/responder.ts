@@ -22,11 +22,14 @@ import type { ServerParts } from './route.js';
 import { decodeParams, methodsOf, routeOf, type Router } from './router.js';
 
 export interface ResponderParts extends ServerParts {
-  readonly router: Router;
+  readonly router: Pick<Router, 'match' | 'notFound'>;
   readonly origins: Origins;
   readonly authenticator: Authenticator;
   readonly requests: OpenRequests;
 }
+
+/** The parts that differ between one store and many. */
+export type Routing = Pick<ResponderParts, 'router' | 'authenticator'>;
 
 type Answer = Omit<Outgoing, 'delivery'>;
 

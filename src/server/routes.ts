@@ -5,9 +5,11 @@ import type { AnyServeOptions } from './options.js';
 import { historyRoutes } from './reads/history-routes.js';
 import { changesRoute, eventsRoute } from './reads/log-routes.js';
 import { queryRoute } from './reads/query-route.js';
+import type { ReadParts } from './reads/read-parts.js';
 import { servedDefinitions } from './releases/served-definitions.js';
 import type { Route, ServerParts } from './route.js';
 import { syncRoute } from './sync/sync-route.js';
+import { Tokens } from './sync/tokens.js';
 
 /** All routes of a handler. @param served the first argument of `serve` */
 export function createRoutes(served: object, parts: ServerParts, options: AnyServeOptions): readonly Route[] {
@@ -15,7 +17,16 @@ export function createRoutes(served: object, parts: ServerParts, options: AnySer
   if (options.commands !== undefined) routes.push(commandsRoute(served, parts, options));
   const policy = new Policy(parts.store, options);
   const reads = { ...parts, policy, definitions: servedDefinitions(policy) };
-  routes.push(queryRoute(reads), ...historyRoutes(reads), changesRoute(reads), eventsRoute(reads));
-  routes.push(syncRoute(reads, options.secret));
+  routes.push(...readRoutes(reads, Tokens.of(options.secret)));
   return [...routes, openApiRoute(routes, options.openApi)];
+}
+
+export function readRoutes(reads: ReadParts, tokens: Tokens): readonly Route[] {
+  return [
+    queryRoute(reads),
+    ...historyRoutes(reads),
+    changesRoute(reads),
+    eventsRoute(reads),
+    syncRoute(reads, tokens),
+  ];
 }

@@ -1,5 +1,7 @@
 import type { EventSchemas, NoEvents, ReadableStore, Tables } from '../entries/index.js';
 import type { User } from '../protocol/caller.js';
+import { HOSTING, type Hosting } from '../stores/hosting.js';
+import type { Stores } from '../stores/stores-types.js';
 import { Authenticator } from './authenticator.js';
 import { host } from './host.js';
 import type { RequestHead } from './http/exchange.js';
@@ -13,10 +15,12 @@ import { OPTION_NAMES, type AnyServeOptions, type ServeOptions } from './options
 import { MemoryAccount } from './resources/memory-account.js';
 import { Scheduler } from './resources/scheduler.js';
 import { StateReader } from './resources/state-reader.js';
-import { Responder } from './responder.js';
+import { Responder, type Routing } from './responder.js';
 import type { ServerParts } from './route.js';
 import { Router } from './router.js';
 import { createRoutes } from './routes.js';
+import { checkStoresOptions, STORES_OPTION_NAMES, type ServeStoresOptions } from './stores/stores-options.js';
+import { storesRouting } from './stores/stores-routing.js';
 import { UserLimits } from './user-limits.js';
 
 /** Answers HTTP requests for a store. */
@@ -39,7 +43,8 @@ export interface StoreHandler<U extends User = User> extends ServerHandler {
    * Ends the streams and running requests of a user in this process, with the status 401. Call it after a logout or a
    * change of rights. Clients then connect again, and `authenticate` decides what they may do.
    *
-   * @param who the id of a user, or a function that selects requests, for example by the cookie of one session
+   * @param who the id of a user, or a function that selects requests, for example by the cookie of one session. With
+   *   many stores, an id applies to all of them, and the function also gets the name of the store.
    * @throws `OptionInvalid` if `who` is neither
    *
    * @example
@@ -51,9 +56,31 @@ export interface StoreHandler<U extends User = User> extends ServerHandler {
    * }
    * ```
    */
-  disconnect(who: string | number | ((user: U, request: RequestHead) => boolean)): void;
+  disconnect(who: string | number | ((user: U, request: RequestHead, store: string | undefined) => boolean)): void;
 }
 
+/**
+ * Makes many stores available over HTTP. `storeOf` chooses the store of each request, which is forwarded if another
+ * process owns that store.
+ *
+ * @param stores the result of `openStores`
+ * @throws `DefinitionInvalid` if an option is invalid, or if the stores lack the `sessionTables` that `commands` need
+ *
+ * @example
+ * ```ts
+ * import type { DurableStore, Tables } from 'memoir';
+ * import { serve, type Authenticate } from 'memoir/server';
+ * import type { Stores } from 'memoir/stores';
+ *
+ * type Member = { id: string; team: string };
+ * export const serveTeams = (teams: Stores<DurableStore<Tables>>, authenticate: Authenticate<Member>) =>
+ *   serve(teams, { authenticate, storeOf: (_request, user) => user.team });
+ * ```
+ */
+export function serve<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User, const X = unknown>(
+  stores: Stores<ReadableStore<S, E>>,
+  options: ServeStoresOptions<NoInfer<S>, NoInfer<E>, U, X>,
+): StoreHandler<U>;
 /**
  * Makes a store available over HTTP. The returned handler works in any runtime or framework that uses the standard
  * `Request` and `Response`; for node:http and Express, pass it to `nodeHandler` of `memoir/server/node`.
@@ -83,13 +110,29 @@ export interface StoreHandler<U extends User = User> extends ServerHandler {
 export function serve<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User, const X = unknown>(
   served: ReadableStore<S, E> | { readonly store: ReadableStore<S, E> },
   options: ServeOptions<NoInfer<S>, NoInfer<E>, U, X>,
-): StoreHandler<U> {
-  return serveRoutes(served, options, createRoutes);
+): StoreHandler<U>;
+export function serve(served: object, options: unknown): StoreHandler {
+  const hosting = (served as { readonly [HOSTING]?: Hosting } | undefined)?.[HOSTING];
+  if (hosting === undefined) return serveRoutes(served, options, createRoutes);
+  const given = checkStoresOptions(checkOptions(options, STORES_OPTION_NAMES));
+  using blank = hosting.createBlank();
+  return createHandler(blank, given, (parts) => storesRouting(hosting, parts, given));
 }
 
 /** Implements `serve`, for any routes. */
 export function serveRoutes(served: object, options: unknown, routesOf: typeof createRoutes): StoreHandler {
-  const given = checkOptions(options);
+  const given = checkOptions(options, OPTION_NAMES);
+  return createHandler(served, given, (parts) => ({
+    authenticator: new Authenticator(given, parts),
+    router: new Router(routesOf(served, parts, given), given.prefix),
+  }));
+}
+
+function createHandler(
+  served: object,
+  given: AnyServeOptions,
+  routingOf: (parts: ServerParts) => Routing,
+): StoreHandler {
   const { onError = host.logError } = given;
   const closing = new AbortController();
   const limits = resolveLimits(given.limits);
@@ -104,9 +147,8 @@ export function serveRoutes(served: object, options: unknown, routesOf: typeof c
     onError: (error) => void reportError(onError, error),
     closed: closing.signal,
   };
-  const authenticator = new Authenticator(given, parts);
   const requests = new OpenRequests(parts.closed);
-  const router = new Router(routesOf(served, parts, given), given.prefix);
+  const { router, authenticator } = routingOf(parts);
   const responder = new Responder({ ...parts, router, origins: new Origins(given.origins), authenticator, requests });
   const respond: Respond = (incoming) => responder.respond(incoming);
   const handler = (request: Request, source?: unknown) => respondToFetch(respond, request, source);
@@ -125,12 +167,12 @@ async function reportError(onError: (error: unknown) => unknown, error: unknown)
   }
 }
 
-function checkOptions(options: unknown): AnyServeOptions {
+function checkOptions(options: unknown, names: readonly string[]): AnyServeOptions {
   const given = (options ?? {}) as Partial<AnyServeOptions>;
   if (typeof given.authenticate !== 'function')
     throw invalidOption('authenticate', 'must be a function that finds the user of a request');
-  const unknown = Object.keys(given).find((name) => !OPTION_NAMES.includes(name));
-  if (unknown !== undefined) throw invalidOption(unknown, `is not an option of serve: use ${OPTION_NAMES.join(', ')}`);
+  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  if (unknown !== undefined) throw invalidOption(unknown, `is not an option of serve: use ${names.join(', ')}`);
   for (const name of ['propose', 'forward', 'onError'] as const)
     if (!['function', 'undefined'].includes(typeof given[name])) throw invalidOption(name, 'must be a function');
   if (!['function', 'boolean', 'undefined'].includes(typeof given.trace))

@@ -32,6 +32,8 @@ export interface Hosting {
    * @throws (rejects) as `use`
    */
   reach(name: string, options: ReachOptions): Promise<Hold | Elsewhere>;
+  /** True from the call of `close` on. */
+  isClosing(): boolean;
   /** The stores that are open now. */
   openStores(): Iterable<readonly [name: string, store: HostedStore]>;
   /** Calls the listener just before each store closes. Returns a function that removes it. */

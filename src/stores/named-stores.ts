@@ -32,6 +32,7 @@ export class NamedStores implements Stores<HostedStore> {
     this.#poller = new CatalogPoller(catalog, cache, settings);
     this[HOSTING] = {
       reach: (name, options) => this.#reach(name, options),
+      isClosing: () => this.#closed !== undefined,
       openStores: () => cache.openSlots.map(({ name, resident }) => [name, resident!.store]),
       onClosing(listener) {
         cache.closingListeners.add(listener);

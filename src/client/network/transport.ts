@@ -1,6 +1,7 @@
 import type { Tables } from '../../entries/core.js';
 import { recognizeAcrossCopies } from '../../entries/internal.js';
 import type { Problem } from '../../protocol/problem.js';
+import { STORE_HEADER } from '../../protocol/store-header.js';
 import { readWire } from '../../protocol/wire-values.js';
 import type { ClientStatus, ConnectOptions } from '../client-types.js';
 
@@ -35,7 +36,7 @@ export function isUnreadable({ status, reason }: Problem): boolean {
 /** What the user has to do about a problem. */
 export function needOf(problem: Problem | undefined): ClientStatus['needs'] {
   const reason = problem?.reason;
-  if (problem?.status === 401 || reason === 'UserChanged') return 'login';
+  if (problem?.status === 401 || reason === 'UserChanged' || reason === 'StoreChanged') return 'login';
   return reason === 'ClientTooOld' || reason === 'CommandUnknown' || reason === 'DefinitionsDiffer'
     ? 'reload'
     : undefined;
@@ -74,7 +75,8 @@ const OPTIONAL_MEMBERS = ['definitions', 'replaces', 'user'];
 
 /** @param onError gets the errors of the function `headers` */
 export function poster(options: ConnectOptions<Tables, unknown>, onError: (error: unknown) => void): Post {
-  const { url, headers, fetch: send, user } = options;
+  const { url, headers, fetch: send, user, store } = options;
+  const named = store === undefined ? {} : { [STORE_HEADER]: encodeURIComponent(store) };
   const base = String(url).replace(/\/*$/, '/');
   async function currentHeaders(): Promise<object | undefined> {
     try {
@@ -88,7 +90,7 @@ export function poster(options: ConnectOptions<Tables, unknown>, onError: (error
     const given = await currentHeaders();
     const init = {
       method: 'POST',
-      headers: { ...given, 'content-type': 'application/json' },
+      headers: { ...given, ...named, 'content-type': 'application/json' },
       body: JSON.stringify(body),
       signal: signal ?? null,
     };

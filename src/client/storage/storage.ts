@@ -57,7 +57,7 @@ export class ClientStorage {
   #isStalled = false;
   #isClosed = false;
 
-  constructor(name: string, user: string, parts: StorageParts) {
+  constructor(name: string | readonly [storage: string, store: string], user: string, parts: StorageParts) {
     this.#name = `memoir.client.${JSON.stringify([name, user])}`;
     this.#parts = parts;
     this.#opening = this.#open().catch((error: unknown) => {

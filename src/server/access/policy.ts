@@ -67,10 +67,25 @@ export class Policy {
   /** On the tables with rules, so that not even an error names the others. */
   readonly #served: UntypedQueryBuilder;
 
-  /** @throws `DefinitionInvalid` */
-  constructor(store: ServerParts['store'], options: AnyServeOptions) {
+  /**
+   * @param like the policy of a store with the same definitions and options, whose compiled parts this one shares
+   * @throws `DefinitionInvalid`
+   */
+  constructor(store: ServerParts['store'], options: AnyServeOptions, like?: Policy) {
     const { access = {}, events = {}, relations = {} } = options;
     this.#options = options;
+    if (like !== undefined) {
+      this.#eventRules = like.#eventRules;
+      this.#all = like.#all;
+      this.#served = like.#served;
+      this.servedRelations = like.servedRelations;
+      // The tables of each store have their own history of names and versions.
+      this.allTables = store.read(
+        (view) => new Map(Array.from(like.allTables.keys(), (name) => [name, tableOf(view, name)])),
+      );
+      for (const name of like.tables.keys()) this.tables.set(name, this.allTables.get(name)!);
+      return;
+    }
     this.#eventRules = new Map(Object.entries(events));
     for (const [type, rule] of this.#eventRules)
       if (!['function', 'boolean'].includes(typeof rule))

@@ -31,9 +31,21 @@ const RETENTION: CommandRetention = { sessionMs: 30 * DAY_MS, idMs: DAY_MS };
 /** Inputs of up to this size are not charged: a charge takes longer than a small command. */
 const UNCHARGED_BYTES = 2 ** 16;
 
+export interface CommandsRoute extends Route {
+  /** Handles the same commands for another store with the same definitions. */
+  handlerFor(parts: ServerParts): Route['handle'];
+}
+
+/** What does not depend on the store. */
+interface SharedParts {
+  readonly settings: JobSettings;
+  readonly turns: CommandTurns;
+  readonly forward: AnyServeOptions['forward'];
+}
+
 /** `POST commands`. @throws `DefinitionInvalid` */
-export function commandsRoute(served: object, parts: ServerParts, options: AnyServeOptions): Route {
-  const { store, limits, users, onError } = parts;
+export function commandsRoute(served: object, parts: ServerParts, options: AnyServeOptions): CommandsRoute {
+  const { store, limits, onError } = parts;
   const definitions = Object.entries(options.commands as Readonly<Record<string, AnyCommand>>);
   const own = definitions.map(([name, definition]) => new ServedCommand(name, definition));
   const executor = executorOf(served, own, options, onError);
@@ -51,16 +63,34 @@ export function commandsRoute(served: object, parts: ServerParts, options: AnySe
     trace: options.trace,
     onError,
   };
-  const runner = executor && { executor, bound: new OutcomeBound(parts, settings.retention.idMs, executor.now) };
-  const turns = new CommandTurns();
+  const shared = { settings, turns: new CommandTurns(), forward: options.forward };
+  const hasUndo = !(ENCODE_CALL in served) && own.some(({ undo }) => undo !== undefined);
+  const describe: Route['describe'] = (schemas) =>
+    describeCommands(hasUndo ? settings.commands.values() : own, limits, schemas);
+  return {
+    method: 'POST',
+    path: 'commands',
+    handle: handlerOf(served, parts, executor, shared),
+    describe,
+    handlerFor: (other) => handlerOf(other.store, other, executorOf(other.store, own, options, other.onError), shared),
+  };
+}
 
-  async function handle(context: RequestContext): Promise<Reply> {
+function handlerOf(
+  served: object,
+  parts: ServerParts,
+  executor: Executor | undefined,
+  { settings, turns, forward }: SharedParts,
+): Route['handle'] {
+  const { limits, users } = parts;
+  const runner = executor && { executor, bound: new OutcomeBound(parts, settings.retention.idMs, executor.now) };
+  return async (context: RequestContext): Promise<Reply> => {
     const json = await context.json();
     const body = readRequest(json, limits);
     context.checkUser(body.user);
-    users.charge(String(context.user.id), 'commandsPerSecond', body.commands.length);
+    users.charge(context.userId, 'commandsPerSecond', body.commands.length);
     if (runner === undefined || ('role' in served && served.role === 'reader'))
-      return askWriter(served, options.forward, context, json);
+      return askWriter(served, forward, context, json);
     const sizes = body.commands.map(({ input }) => measure(input));
     // Each input is held twice: as it was sent, and as its schema has returned it.
     const bytes = 2 * sizes.reduce((sum, size) => sum + size.bytes, 0);
@@ -70,12 +100,7 @@ export function commandsRoute(served: object, parts: ServerParts, options: AnySe
     const answer = new CommandAnswer(context, body);
     await request.run(runJobs(createJobs(body, sizes, request, settings), runner, answer));
     return answer.toReply();
-  }
-
-  const hasUndo = !(ENCODE_CALL in served) && own.some(({ undo }) => undo !== undefined);
-  const describe: Route['describe'] = (schemas) =>
-    describeCommands(hasUndo ? settings.commands.values() : own, limits, schemas);
-  return { method: 'POST', path: 'commands', handle, describe };
+  };
 }
 
 function recordersOf(

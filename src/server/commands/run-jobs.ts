@@ -84,6 +84,7 @@ function start(job: Job, admission: 'new' | 'repeated', { executor, bound }: Job
   const running = executor.execute(job);
   // It may fail while later jobs wait for their turn, before anything awaits it.
   running.catch(() => undefined);
+  job.request.context.onCommand?.(running);
   if (admission === 'new') bound.track(job, running);
   return running;
 }

@@ -86,7 +86,7 @@ export class UndoExecutor {
   }
 
   *#takeTurn(job: Job, begin: (work: Work) => void, started: Promise<Started>): Steps<Started> {
-    const read = this.#stacks.top(job.request.context.userId, job.command.stack!);
+    const read = this.#stacks.top(String(job.call.user.id), job.command.stack!);
     begin(yield* settled(read.then((top) => this.#workOf(job, top), failingWork)));
     return yield* settled(started);
   }

@@ -17,7 +17,7 @@ export async function readJson(context: BodyContext): Promise<unknown> {
   if (!/^application\/json\s*(;|$)/i.test(incoming.header('content-type') ?? ''))
     throw unsupported('the body must be JSON: send the header Content-Type: application/json');
   if (Number(incoming.header('content-length')) > limits.bodyBytes) throw limitExceeded(limits, 'bodyBytes');
-  const body = await receiveBody(context);
+  const body = context.received ?? (await receiveBody(context));
   const json = isSmall(body, incoming) ? readSmall(body, context) : await context.run(readLarge(body, context));
   context.check();
   return json;

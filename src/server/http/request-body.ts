@@ -12,6 +12,7 @@ export interface BodyContext {
   readonly incoming: Incoming;
   readonly limits: Limits;
   readonly isAborted: boolean;
+  readonly received?: ReceivedBody | undefined;
   check(): void;
   abort(reason: unknown): void;
   onAbort(listener: () => void): () => void;

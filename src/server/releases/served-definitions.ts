@@ -18,11 +18,13 @@ export interface ServedDefinition {
 /** Only the tables with rules, so that no answer depends on the names or definitions of the others. */
 export type ServedDefinitions = ReadonlyMap<string, ServedDefinition>;
 
-export function servedDefinitions({ tables }: Policy): ServedDefinitions {
+/** @param like those of a store with the same definitions */
+export function servedDefinitions({ tables }: Policy, like?: ServedDefinitions): ServedDefinitions {
   // A table and all definitions that a store derives from it have the same list as their primary key.
   const nameOf = (target: unknown): string | undefined =>
     [...tables].find(([, { primaryKey }]) => primaryKey === (target as ServedTable | undefined)?.primaryKey)?.[0];
   const definitions = Array.from(tables, ([name, table]): ServedDefinition => {
+    if (like !== undefined) return { ...like.get(name)!, table, history: historyOf(table) };
     const references = table.references.map((one) => ({ ...one, target: one.to ? nameOf(one.to()) : name }));
     return { name, table, digest: digestOfTable(table), history: historyOf(table), references };
   });

@@ -83,7 +83,8 @@ export class Hub implements FeedListener {
 
   /** Sends the first update, and later ones until the request ends. @param held what the client has, if known */
   *open(connection: Connection, interest: Interest, held: () => readonly Version[] | undefined): Steps<void> {
-    const { signal, userId } = connection.context;
+    const { signal, user } = connection.context;
+    const userId = String(user.id);
     if (signal.aborted) return;
     this.#connectionsOf.add(userId, connection);
     signal.addEventListener('abort', () => {
@@ -96,8 +97,8 @@ export class Hub implements FeedListener {
   }
 
   /** The connection that a request may change. Its login must be the same, since the access rules depend on that. */
-  #find({ stream, revision }: SyncReplaces, { user, userId }: RequestContext): Connection | undefined {
-    const connection = [...this.#connectionsOf.get(userId)].find(({ id }) => id === stream);
+  #find({ stream, revision }: SyncReplaces, { user }: RequestContext): Connection | undefined {
+    const connection = [...this.#connectionsOf.get(String(user.id))].find(({ id }) => id === stream);
     const isNewer = revision > (connection?.revision ?? -1);
     return isNewer && equalPlain(connection?.context.user, user) ? connection : undefined;
   }

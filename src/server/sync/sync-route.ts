@@ -16,11 +16,10 @@ import type { JsonObject, Route } from '../route.js';
 import { Hub } from './hub.js';
 import { readSyncRequest } from './read-request.js';
 import { SyncOpening } from './sync-opening.js';
-import { Tokens } from './tokens.js';
+import type { Tokens } from './tokens.js';
 
-/** `POST sync`: the rows and results of some queries, and then their changes. @throws `DefinitionInvalid` */
-export function syncRoute(reads: ReadParts, secret: unknown): Route {
-  const tokens = new Tokens(secret);
+/** `POST sync`: the rows and results of some queries, and then their changes. */
+export function syncRoute(reads: ReadParts, tokens: Tokens): Route {
   let hub: Hub | undefined;
   return {
     method: 'POST',

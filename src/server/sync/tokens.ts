@@ -26,11 +26,20 @@ export function claimsOf(token: string): Held {
 export class Tokens {
   readonly #sign: (text: string) => string;
 
+  private constructor(sign: (text: string) => string) {
+    this.#sign = sign;
+  }
+
   /** @throws `DefinitionInvalid` */
-  constructor(secret: unknown) {
+  static of(secret: unknown): Tokens {
     if (secret !== undefined && (typeof secret !== 'string' || secret.length < SECRET_MIN))
       throw invalidOption('secret', `must be a text of at least ${SECRET_MIN} random characters`);
-    this.#sign = signerOf(secret === undefined ? host.randomBytes(SECRET_MIN) : new TextEncoder().encode(secret));
+    return new Tokens(signerOf(secret === undefined ? host.randomBytes(SECRET_MIN) : new TextEncoder().encode(secret)));
+  }
+
+  /** Tokens that are valid for one of many stores, even if another is a copy with the same lineage. */
+  forStore(name: string): Tokens {
+    return new Tokens((text) => this.#sign(`store ${name}\n${text}`));
   }
 
   /** Stands for subscriptions and their rules. @param keys empty for a query that is invalid */

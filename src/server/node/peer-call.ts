@@ -1,0 +1,44 @@
+import type { ClientRequest, IncomingMessage } from 'node:http';
+
+import { host } from '../host.js';
+import type { PeerRequest } from '../stores/peer-request.js';
+import { startBackgroundTimer } from '../timer.js';
+
+/** The time in which another process must accept a connection, in ms. */
+const CONNECT_MS = 1000;
+
+export type PeerResponse = IncomingMessage;
+
+/** One HTTP request to another process. It imports only types of Node, so `memoir/server` loads in any runtime. */
+export class PeerCall {
+  readonly response: Promise<PeerResponse>;
+  isCancelled = false;
+  readonly #request: ClientRequest;
+
+  constructor(address: URL, { body, ...head }: PeerRequest) {
+    // The certificate is that of the address, not of the header Host. An IP address has no server name.
+    const servername = /^[\d.]+$|:/.test(address.hostname) ? '' : address.hostname;
+    const options = { ...head, servername };
+    const request = (this.#request = host.http(address.protocol).request(address, options));
+    this.response = new Promise((resolve, reject) => request.on('response', resolve).on('error', reject));
+    request.on('socket', (socket) => {
+      if (!socket.connecting) return;
+      const giveUp = (): void => void (socket.connecting && request.destroy(new Error('connecting has timed out')));
+      // After a block of the event loop, timers run before the connection is noticed.
+      const cancelTimer = startBackgroundTimer(CONNECT_MS, () => void host.pause().then(giveUp));
+      socket.once('connect', cancelTimer);
+    });
+    request.end(body);
+  }
+
+  /** If so, a failure may only mean that the other process has closed an idle connection. */
+  get hasReusedConnection(): boolean {
+    return this.#request.reusedSocket;
+  }
+
+  /** Makes the response, or the reading of its body, fail. */
+  readonly cancel = (): void => {
+    this.isCancelled = true;
+    this.#request.destroy();
+  };
+}
