@@ -2,6 +2,9 @@ import { badRequest, ProblemError } from './http/problems.js';
 import { invalidOption } from './limits.js';
 import type { Route } from './route.js';
 
+/** How the `detail` of the answer for an unknown path begins. */
+export const NO_SUCH_PATH = 'there is no such path';
+
 export interface Match {
   /** The routes of one path. */
   readonly routes: readonly Route[];
@@ -38,7 +41,7 @@ export class Router {
 
   notFound(): ProblemError {
     const paths = this.#paths.map(({ routes }) => this.#prefix + routes[0]!.path);
-    const detail = `there is no such path: use ${paths.join(', ')}`;
+    const detail = `${NO_SUCH_PATH}: use ${paths.join(', ')}`;
     return new ProblemError(404, { code: 'OptionInvalid', reason: 'NotFound', detail });
   }
 }

@@ -1,10 +1,11 @@
 import type { Problem } from '../../protocol/problem.js';
 import type { Reply } from '../http/exchange.js';
 import { outputReply } from '../http/output-reply.js';
-import type { PeerResponse } from '../node/peer-call.js';
+import type { PeerResponse } from './peer-call.js';
 import { NDJSON, SSE, streamReply, type StreamFormat } from '../reads/stream-formats.js';
 import type { RequestContext } from '../request-context.js';
 import { Output } from '../resources/output.js';
+import { NO_SUCH_PATH } from '../router.js';
 import { movedError } from './store-problems.js';
 
 const RETURNED = ['content-type', 'retry-after', 'www-authenticate'];
@@ -53,6 +54,7 @@ export function isFromClosing({ status, headers, body }: Reply): boolean {
   if (!isProblem && (status === 404 || status > 500 || (status >= 300 && status < 400)))
     throw new Error(`the answer has the status ${status}`);
   if (!isProblem || typeof body !== 'string') return false;
-  const { code } = JSON.parse(body) as Problem;
+  const { code, detail } = JSON.parse(body) as Problem;
+  if (status === 404 && detail?.startsWith(NO_SUCH_PATH) === true) throw new Error(detail);
   return code === 'StoreClosed';
 }

@@ -1,5 +1,5 @@
-// A request as it is passed on. It keeps its host, path and credentials, so that the receiver can run `authenticate` and
-// `storeOf` itself. The two added headers grant nothing: one prevents further forwarding, and the other can only refuse.
+// A request as it is passed on. It keeps its host, path and credentials, so the receiver can run `authenticate` and
+// `storeOf` itself. The added headers grant nothing: one prevents further forwarding, and the other can only refuse.
 
 import type { Forwarding } from '../../stores/catalog.js';
 import type { Incoming } from '../http/exchange.js';

@@ -2,7 +2,7 @@ import { platform } from '../../entries/internal.js';
 import type { Hosting } from '../../stores/hosting.js';
 import type { Reply } from '../http/exchange.js';
 import { ProblemError } from '../http/problems.js';
-import { PeerCall } from '../node/peer-call.js';
+import { PeerCall } from './peer-call.js';
 import type { RequestContext } from '../request-context.js';
 import type { ServerParts } from '../route.js';
 import { startBackgroundTimer } from '../timer.js';

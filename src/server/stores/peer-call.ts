@@ -1,19 +1,20 @@
-import type { ClientRequest, IncomingMessage } from 'node:http';
-
 import { host } from '../host.js';
-import type { PeerRequest } from '../stores/peer-request.js';
+import type { PeerRequest } from './peer-request.js';
 import { startBackgroundTimer } from '../timer.js';
 
 /** The time in which another process must accept a connection, in ms. */
 const CONNECT_MS = 1000;
 
-export type PeerResponse = IncomingMessage;
+/** The module comes from `host`, so that `memoir/server` loads in any runtime. */
+type Http = Extract<ReturnType<typeof host.http>, { IncomingMessage: unknown }>;
 
-/** One HTTP request to another process. It imports only types of Node, so `memoir/server` loads in any runtime. */
+export type PeerResponse = InstanceType<Http['IncomingMessage']>;
+
+/** One HTTP request to another process. */
 export class PeerCall {
   readonly response: Promise<PeerResponse>;
   isCancelled = false;
-  readonly #request: ClientRequest;
+  readonly #request: ReturnType<Http['request']>;
 
   constructor(address: URL, { body, ...head }: PeerRequest) {
     // The certificate is that of the address, not of the header Host. An IP address has no server name.
