@@ -1,5 +1,6 @@
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
+import { copyGraph } from '../codecs/values/copy-graph.js';
 import { resolveStoreOptions } from '../full-store/full-settings.js';
 import type { LogOptions, StoreOptions } from '../full-store/types/options.js';
 import { invalidDefinition as invalid, show } from '../platform/errors.js';
@@ -37,18 +38,20 @@ export function storesSettings(options: StoresOptions<Tables, Events>): StoresSe
   if (single !== undefined) throw invalid(single, 'is an option of openStore, but not of openStores: leave it out');
   if (typeof wake !== 'boolean') throw invalid('wake', `must be true or false, got ${show(wake)}`);
   if (typeof onError !== 'function') throw invalid('onError', `must be a function, got ${show(onError)}`);
-  const { retain, pendingBytesMax, ...inMemory } = rest;
+  const { retain, pendingBytesMax, ...given } = rest;
   if (retain !== undefined) checkKeep(retain, 'retain');
   limitOrDefault('pendingBytesMax', pendingBytesMax, 0);
+  // Stores open later, when the caller may have changed its objects, so they get copies.
+  const { options: inMemory, clock } = resolveStoreOptions(given);
   return {
     logs,
-    ofStore: rest,
+    ofStore: { ...rest, ...inMemory, ...(retain && { retain: copyGraph(retain) }) },
     inMemory,
     idleMs: limitOrDefault('idleMs', idleMs, 60_000),
     memoryBytesMax: limitOrDefault('memoryBytesMax', memoryBytesMax, 2 ** 29),
     openMax: limitOrDefault('openMax', openMax, 10_000),
     wake,
-    clock: resolveStoreOptions(inMemory).clock,
+    clock,
     // An error of `onError` itself can be reported nowhere.
     report: (error, store) => ignoreRejection(new Promise((resolve) => resolve(onError(error, store)))),
   };

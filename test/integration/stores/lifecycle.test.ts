@@ -27,6 +27,14 @@ describe.each([
     expect([await ids('a'), teams.stats().opened, await teams.create('a')]).toEqual([['1', '2', '3'], 1, false]);
   });
 
+  it('ignores later changes to the objects in its options', async () => {
+    const keep = { batches: 10 };
+    const { add, ids } = await openTeams(newLogs(), { keep, retain: keep });
+    keep.batches = -1;
+    await add('a', '1');
+    expect(await ids('a')).toEqual(['1']);
+  });
+
   it('keeps all names apart, and lists them in order', async () => {
     const { teams, add, ids, remind } = await openTeams(newLogs(), { idleMs: 0 });
     const names = ['%41', "'; --", '..', '../a', 'A', 'NULL', 'a', 'con', 'e\u0301', 'é', '\uffee', '😀'.repeat(20)];
