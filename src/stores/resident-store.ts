@@ -87,25 +87,31 @@ export class ResidentStore {
   async close(isEvicted: boolean): Promise<void> {
     const { parts, effects } = this.#internals;
     const { hasFailed } = this;
+    const now = parts.settings.clock();
     const isStuck = !hasFailed && this.#isStuck();
     // After a failure, the state may differ from the log, so only opening it tells what is due.
     let wakeAt = 0;
     try {
       await this.store.close();
       if (hasFailed || parts.committer.pending.length > 0) return;
-      const later = parts.settings.clock() + WAKE_AGAIN_MS;
+      const later = now + WAKE_AGAIN_MS;
       const deliverAt = isEvicted && this.claim.isOwner ? later : 0;
-      wakeAt = Math.min(isStuck ? later : this.#dueAt(), effects?.hasWork === true ? deliverAt : Infinity);
+      const dueTimes = this.#dueTimes().map((at) => (isStuck && at <= now ? later : at));
+      wakeAt = Math.min(...dueTimes, effects?.hasWork === true ? deliverAt : Infinity);
     } finally {
       await this.claim.release(wakeAt);
     }
   }
 
-  /** When the next timer fires or row expires by itself. */
   #dueAt(): number {
+    return Math.min(...this.#dueTimes());
+  }
+
+  /** When the next timer fires, and when the next row expires by itself. */
+  #dueTimes(): readonly number[] {
     const { settings, timerQueue, expirer } = this.#internals.parts;
     const timerAt = settings.timers === 'automatic' ? timerQueue.next() : Infinity;
-    return Math.min(timerAt, settings.expiry === 'timer' ? expirer.next() : Infinity);
+    return [timerAt, settings.expiry === 'timer' ? expirer.next() : Infinity];
   }
 
   #isDueWithin(ms: number): boolean {
