@@ -16,8 +16,8 @@ export interface Mail {
 /** Sends a mail. The `key` is the same in each attempt: a provider that knows it does not send the mail again. */
 export type SendMail = (mail: Mail, key: string) => Promise<void>;
 
-/** Opens the helpdesk whose data are in a folder; an empty one is a new helpdesk. */
-export function openHelpdesk(dir: string, send: SendMail) {
+/** What the store of each helpdesk is opened with. */
+export function helpdeskOptions(send: SendMail) {
   const mails = effects({
     name: 'mails',
     events,
@@ -29,13 +29,12 @@ export function openHelpdesk(dir: string, send: SendMail) {
     },
   });
   // In the session tables, the server records which commands have run.
-  return openStore({
-    tables: { ...tables, ...sessionTables() },
-    events,
-    upgrades,
-    effects: [mails],
-    log: fileLog({ dir }),
-  });
+  return { tables: { ...tables, ...sessionTables() }, events, upgrades, effects: [mails] };
+}
+
+/** Opens a single helpdesk whose data are in a folder; an empty one is a new helpdesk. For many, see companies.ts. */
+export function openHelpdesk(dir: string, send: SendMail) {
+  return openStore({ ...helpdeskOptions(send), log: fileLog({ dir }) });
 }
 export type Helpdesk = Awaited<ReturnType<typeof openHelpdesk>>;
 

@@ -2,7 +2,7 @@
  * A helpdesk: customers send mails, agents answer them. Its data are in a folder, so it goes on where it has ended.
  *
  * `npm run example:helpdesk` runs it. Read tables.ts first, then queries.ts and helpdesk.ts. For the same
- * helpdesk in a browser, see server.ts.
+ * helpdesk in a browser, and for several companies, see server.ts.
  */
 import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';

@@ -1,7 +1,7 @@
 /**
- * The helpdesk in a browser: `npm run example:helpdesk:web`, optionally with a data folder and `PORT`.
+ * Helpdesks of two companies in a browser: `npm run example:helpdesk:web`, optionally with a data folder and `PORT`.
  *
- * Read commands.ts first, then this file, then page/desk.tsx.
+ * Read commands.ts and companies.ts first, then this file, then page/desk.tsx.
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -15,28 +15,33 @@ import { serve } from 'memoir/server';
 import { nodeHandler } from 'memoir/server/node';
 
 import { commands } from './commands.js';
-import { answer, close, openHelpdesk, receive, type Helpdesk, type SendMail } from './helpdesk.js';
+import { openCompanies } from './companies.js';
+import type { SendMail } from './helpdesk.js';
+import { addSamples } from './samples.js';
 
 /** Serves the page and its API on the loopback interface. */
 export async function startHelpdesk(dir: string, port: number, send: SendMail) {
   const files = await pageFiles();
-  const desk = await openHelpdesk(dir, send);
-  if (desk.now().agents.size === 0) await addSamples(desk);
+  const companies = await openCompanies(dir, send);
+  const { desks, directory } = companies;
+  if (directory.now().users.size === 0) await addSamples(companies);
 
-  const handler = serve(desk, {
+  const handler = serve(desks, {
     prefix: '/api',
     commands,
     // This believes every caller, so that one page can show two agents. A real server checks a session or a token.
     authenticate: ({ headers }) => {
-      const agent = desk.now().agents.get(headers.get('x-agent') ?? '');
-      return agent && { user: { id: agent.id } };
+      const user = directory.now().users.get(headers.get('x-agent') ?? '');
+      return user && { user };
     },
+    // A client can ask for any company, so the directory decides.
+    storeOf: ({ store = '' }, user) => directory.now().memberships.get([user.id, store])?.company,
     // The other tables, and the events, are hidden.
     access: { tickets: { read: true }, messages: { read: true }, customers: { read: true } },
   });
   const api = nodeHandler(handler);
   const server = createServer((request, response) => {
-    const file = files.get(request.url ?? '');
+    const file = files.get(request.url?.split('?')[0] ?? '');
     if (file === undefined) api(request, response);
     else response.writeHead(200, { 'content-type': `${file.type}; charset=utf-8` }).end(file.text);
   });
@@ -45,7 +50,8 @@ export async function startHelpdesk(dir: string, port: number, send: SendMail) {
   const stop = async (): Promise<void> => {
     handler.close();
     server.close().closeAllConnections();
-    await desk.close();
+    await directory.close();
+    await desks.close();
   };
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, stop };
 }
@@ -59,25 +65,6 @@ async function pageFiles() {
     ['/style.css', { type: 'text/css', text: readFileSync(pathOf('style.css'), 'utf8') }],
     ['/main.js', { type: 'text/javascript', text: script.outputFiles[0]!.text }],
   ]);
-}
-
-async function addSamples(desk: Helpdesk): Promise<void> {
-  await desk.transact((tx) => {
-    tx.agents.put({ id: 'ada', topics: ['printers'] });
-    tx.agents.put({ id: 'bob', topics: ['accounts'] });
-  });
-  const mail = async (from: string, subject: string, text: string) =>
-    (await receive(desk, subject, `${from}@example.com`, subject, text))!;
-  const invoice = await mail('mia', 'Invoice sent twice', 'Do I have to pay both?');
-  const locked = await mail('joe', 'Locked out', 'I forgot my password.');
-  await answer(desk, 'bob', invoice, 'Only one. Sorry about that!');
-  const toner = await mail('kim', 'Pages are blank', 'Since this morning.');
-  await close(desk, 'bob', invoice);
-  await answer(desk, 'bob', locked, 'A new link is on its way.');
-  await mail('eve', 'Printer on fire', 'Please hurry!');
-  await answer(desk, 'ada', toner, 'Is the tape still on the toner?');
-  await mail('sam', 'Export to CSV', 'Where is the button?');
-  await mail('lou', 'Change of address', 'We move on Monday.');
 }
 
 if (process.argv[1]?.endsWith('helpdesk/server.ts') === true) {

@@ -2,21 +2,29 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { connect } from 'memoir/client';
 import type { Locator } from 'playwright';
 import { expect, it, onTestFinished } from 'vitest';
 
+import { board } from '../../../examples/helpdesk/queries.js';
 import { startHelpdesk } from '../../../examples/helpdesk/server.js';
+import { tables } from '../../../examples/helpdesk/tables.js';
 import { openPages } from '../../support/network/chromium-pages.js';
 
 const click = (within: Locator, name: string) => within.getByRole('button', { name }).click();
 const card = (desk: Locator, status: string, subject: string) =>
   desk.getByRole('group', { name: status }).getByRole('article', { name: subject });
 
-it('lets an agent work offline, takes back what the other has done first, and shows the past', async () => {
+async function start() {
   const dir = mkdtempSync(join(tmpdir(), 'helpdesk-'));
   const mails: string[] = [];
   const { url, stop } = await startHelpdesk(dir, 0, ({ text }) => Promise.resolve(void mails.push(text)));
   onTestFinished(() => stop().then(() => rmSync(dir, { recursive: true })));
+  return { url, mails };
+}
+
+it('lets an agent work offline, takes back what the other has done first, and shows the past', async () => {
+  const { url, mails } = await start();
   const [page] = await openPages(url);
   const [ada, bob] = [page!.getByRole('region', { name: 'Ada' }), page!.getByRole('region', { name: 'Bob' })];
 
@@ -40,8 +48,28 @@ it('lets an agent work offline, takes back what the other has done first, and sh
   await card(ada, 'answered', 'Export to CSV').waitFor();
   await expect.poll(() => mails.filter((text) => text === 'Under <File>.')).toHaveLength(1);
 
-  await ada.getByRole('slider').fill('2');
+  await ada.getByRole('slider').fill('3');
   await expect.poll(() => ada.locator('h4').allTextContents()).toEqual(['Invoice sent twice']);
   await ada.getByRole('slider').press('End');
   await card(ada, 'closed', 'Invoice sent twice').waitFor();
+}, 120_000);
+
+it('shows the tickets of each company to its own agents only', async () => {
+  const { url } = await start();
+  const [page] = await openPages(url);
+  const ada = page!.getByRole('region', { name: 'Ada' });
+  await card(ada, 'open', 'Printer on fire').waitFor();
+  await page!.getByRole('link', { name: 'Globex' }).click();
+  await click(card(page!.getByRole('region', { name: 'Cleo' }), 'open', 'Parcel is late'), 'Take');
+  await card(ada, 'open', 'Parcel is late').getByTitle('Cleo').waitFor();
+  expect(await ada.locator('h4').allTextContents()).toEqual(['Wrong colour', 'Parcel is late']);
+
+  using bob = connect({
+    url: `${url}/api`,
+    store: 'globex',
+    tables,
+    user: { id: 'bob' },
+    headers: { 'x-agent': 'bob' },
+  });
+  await expect(bob.query(board)).rejects.toMatchObject({ problem: { status: 403 } });
 }, 120_000);
