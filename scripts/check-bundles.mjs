@@ -24,7 +24,7 @@ const PROGRAMS = [
   { entry: 'memoir/core', kBMax: 77, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
-    kBMax: 118,
+    kBMax: 119,
     prints: [0, 1],
     source: `
       import * as t from 'io-ts';

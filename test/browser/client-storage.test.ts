@@ -63,6 +63,17 @@ it('shows the stored rows and commands without a network, and a later tab sends 
   expect(third.seen.last().value[0]!.votes).toBe(3);
 });
 
+it('keeps the waiting commands of each store apart', async () => {
+  const { tabOf, votes } = await storedDesk();
+  const { client } = tabOf('ada', offline, { store: 'a' });
+  client.run('vote', 't1').catch(ignore);
+  await client.close();
+  await tabOf('ada', undefined, { store: 'b' }).client.run('vote', 't2');
+  expect(votes()).toBe(0);
+  tabOf('ada', undefined, { store: 'a' });
+  await expect.poll(votes).toBe(1);
+});
+
 it('does not run a command again whose answer the closed tab never got', async () => {
   let isCut = false;
   const { first, tabOf, votes } = await storedDesk(async (path, send) => {

@@ -21,6 +21,9 @@ import type { Tokens } from './tokens.js';
 /** `POST sync`: the rows and results of some queries, and then their changes. */
 export function syncRoute(reads: ReadParts, tokens: Tokens): Route {
   let hub: Hub | undefined;
+  const dropEndedHub = (): void => {
+    if (hub?.hasEnded === true) hub = undefined;
+  };
   return {
     method: 'POST',
     path: 'sync',
@@ -29,7 +32,9 @@ export function syncRoute(reads: ReadParts, tokens: Tokens): Route {
       context.check();
       if (hub?.hasEnded !== false) hub = new Hub(reads, tokens);
       hub.enter(context);
-      return new SyncOpening({ ...reads, tokens, encoder: hub.encoder }, hub, context, request).answer();
+      const opening = new SyncOpening({ ...reads, tokens, encoder: hub.encoder }, hub, context, request);
+      context.onAbort(dropEndedHub);
+      return opening.answer();
     },
     describe: (schemas) => operationOf(reads, schemas),
   };
