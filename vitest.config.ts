@@ -59,6 +59,7 @@ const slow = [
   'state-reconstruction',
   'statistics',
   'stats',
+  'store-memory',
   'studio',
   'torn-group',
   'type-budget',

@@ -2,6 +2,7 @@ import * as t from 'io-ts';
 
 import { invalidDefinition as invalid } from '../../platform/errors.js';
 import { definitionOf, plainTable, type TableDefinition } from '../../codecs/definitions/table.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
 import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
 
 // The tables are in the store like any others, so that snapshots, replicas and exports have them. Only the store writes
@@ -38,12 +39,15 @@ const DeliveryRow = t.strict({
 export type EffectRow = t.TypeOf<typeof EffectRow>;
 export type DeliveryRow = t.TypeOf<typeof DeliveryRow>;
 
+/** Compiled when the first store needs them. */
+let own: Tables | undefined;
+
 /** Adds the tables of the outbox to those of a store. @throws `DefinitionInvalid` */
 export function withOutboxTables(
   definitions: ReadonlyMap<string, TableDefinition>,
 ): ReadonlyMap<string, TableDefinition> {
   const order = ['effect', 'offset', 'place'] as const;
-  const own = {
+  own ??= {
     [EFFECTS_TABLE]: plainTable(EffectRow, { primaryKey: 'name' }),
     [DELIVERIES_TABLE]: plainTable(DeliveryRow, {
       primaryKey: 'key',

@@ -53,6 +53,9 @@ type AnyEventOptions = Omit<EventOptions<unknown>, 'personal'> & { readonly pers
 
 const eventOptions = new OwnDefinitions<{ readonly schema: ReadSchema; readonly options: AnyEventOptions }>('event');
 
+/** By the codec or schema of an event type, for all stores. */
+const compiled = new WeakMap<object, EventDefinition>();
+
 /**
  * Defines an event type with options for reading older logs, or with personal fields. If it needs neither, pass its
  * codec alone to `events` instead.
@@ -99,9 +102,13 @@ export function eventDefinitionsOf(events: unknown): ReadonlyMap<string, EventDe
     Object.entries(events).map(([name, value]) => {
       if (name === '' || !name.isWellFormed())
         throw invalid(`events.${name}`, 'the name must be a non-empty, well-formed string');
+      const known = compiled.get(value as object);
+      if (known !== undefined) return [name, known];
       const schema = schemaOf(`events.${name}`, value);
       try {
-        return [name, compile(schema, eventOptions.get(value as object)?.options)];
+        const definition = compile(schema, eventOptions.get(value as object)?.options);
+        compiled.set(value as object, definition);
+        return [name, definition];
       } catch (error) {
         if (!(error instanceof MemoirError) || error.code !== 'DefinitionInvalid') throw error;
         throw new MemoirError(error.code, `events.${name}: ${error.message}`, { path: `events.${name}`, cause: error });

@@ -135,7 +135,8 @@ export class ViewFactory implements Listener {
   #keepShapes(): void {
     const { engine, classes } = this.#parts;
     const view = this.#viewOn({ version: 0, offset: 0, tables: engine.tables, release: () => {} });
-    const scans = Array.from(engine.tables.keys(), (name) => view.reader(name).scan());
+    // The readers of all tables have the same classes.
+    const scans = [...engine.tables.keys()].slice(0, 1).map((name) => view.reader(name).scan());
     this.shapes = [new classes.View(view), scans, scans.map((scan) => scan[Symbol.iterator]())];
   }
 

@@ -79,6 +79,9 @@ export function streamPrefixesOf(given: unknown, hasEvents: boolean): readonly s
   return [...(prefixes as readonly string[])];
 }
 
+/** Compiled when the first store needs them. */
+let own: ReadonlyMap<string, TableDefinition> | undefined;
+
 /** Adds the tables to those of a store. @throws `DefinitionInvalid` */
 export function withStreamTables(
   definitions: ReadonlyMap<string, TableDefinition>,
@@ -86,11 +89,11 @@ export function withStreamTables(
   const taken = [...STREAM_TABLES].find((name) => definitions.has(name));
   if (taken !== undefined)
     throw invalid(`tables.${taken}`, 'a store with `streamsAsState` has a table of this name. Choose another');
-  return new Map([
-    ...definitions,
+  own ??= new Map([
     [EVENTS_TABLE, definitionOf(EVENTS_TABLE, plainTable(EventRow, { primaryKey: ['stream', 'position'] }))],
     [STREAMS_TABLE, definitionOf(STREAMS_TABLE, plainTable(StreamRow, { primaryKey: 'stream' }))],
   ]);
+  return new Map([...definitions, ...own]);
 }
 
 /** The error for a store without the tables whose data have streams as state. */
