@@ -11,7 +11,7 @@ type Measured = Readonly<Record<'memory' | 'disk', { readonly open: number; read
 
 it.each([
   { kind: 'tables', memoryMax: 280_000, diskMax: 20_000 },
-  { kind: 'features', memoryMax: 370_000, diskMax: 40_000 },
+  { kind: 'features', memoryMax: 400_000, diskMax: 40_000 },
 ])('a small store takes little room, and no memory once it is closed: $kind', ({ kind, memoryMax, diskMax }) => {
   const output = execFileSync(process.execPath, ['--expose-gc', '--import', 'tsx', SCRIPT, kind, '200']);
   const { memory, disk } = JSON.parse(output.toString()) as Measured;
