@@ -2,10 +2,10 @@ import type { FullParts } from '../full-store/full-parts.js';
 import { measureRows } from '../projections/tables/row-size.js';
 
 // What V8 needs beside the values themselves, in bytes. `npm run bench:stores` compares the estimate with the heap.
-const STORE_BYTES = 60_000;
+const STORE_BYTES = 110_000;
 const INDEX_BYTES = 2000;
-const ROW_BYTES = 120;
-const BATCH_BYTES = 400;
+const ROW_BYTES = 60;
+const BATCH_BYTES = 330;
 
 /** The memory of an open store, in bytes. Only the first call reads its rows. Call between transactions. */
 export function estimateMemory({ engine, log, retention }: FullParts): number {
