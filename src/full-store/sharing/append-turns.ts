@@ -143,7 +143,8 @@ export class AppendTurns {
 
   /** Resolves when it is this process's turn. */
   async next(): Promise<void> {
-    void this.#look();
+    // The answer only counts for later appends. In a log that is this quiet, it would be out of date by then.
+    if (platform.elapsed() - this.#lastAt < RESERVED_MS_MAX) void this.#look();
     await this.#wait(() => this.#turnInMs());
   }
 

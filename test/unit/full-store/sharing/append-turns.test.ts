@@ -49,6 +49,20 @@ describe('a process that appends in turn with another one', () => {
     expect(await isNext(turns)).toBe(true);
   });
 
+  it('looks for requests only if the log was written lately', async () => {
+    const readTurnRequest = vi.fn<() => Promise<undefined>>().mockResolvedValue(undefined);
+    const askForTurn = () => Promise.resolve();
+    const turns = new AppendTurns({ process: 'a', report: () => undefined, askForTurn, readTurnRequest });
+    const looks = [];
+    for (const pauseMs of [0, 1000, 60_000, 1000]) {
+      await vi.advanceTimersByTimeAsync(pauseMs);
+      await turns.next();
+      turns.record(block('a'));
+      looks.push(readTurnRequest.mock.calls.length);
+    }
+    expect(looks).toEqual([0, 1, 1, 2]);
+  });
+
   it('goes on if the other one has nothing more to write', async () => {
     const turns = turnsAfterConflict();
     turns.record(block('b'));
