@@ -99,8 +99,6 @@ export class ResidentStore {
       const dueTimes = this.#dueTimes().map((at) => (isStuck && at <= now ? later : at));
       wakeAt = Math.min(...dueTimes, effects?.hasWork === true ? deliverAt : Infinity);
     } finally {
-      // The finalizer of the view that `now` caches refers to the store, so neither could ever be collected.
-      parts.views.reset();
       await this.claim.release(wakeAt);
     }
   }

@@ -21,6 +21,11 @@ export interface ViewFactoryParts {
   readonly reclaimer: Reclaimer;
 }
 
+/** What the finalizer of a view releases. Until it has run, that state keeps the whole store in memory. */
+interface Finalized {
+  state: PinnedState | undefined;
+}
+
 function keepPinned(): void {
   // The caller of `pinNewest` releases the state.
 }
@@ -36,7 +41,8 @@ export class ViewFactory implements Listener {
   tableCheck: (() => (table: string, offset: number) => void) | undefined;
   /** The class of views that hand out rows as they are stored, also in development. */
   #Unprotected: typeof ViewFacade | undefined;
-  #now: { readonly view: PinnedView; readonly facade: ViewFacade } | undefined;
+  #now: { readonly view: PinnedView; readonly facade: ViewFacade; readonly finalized: Finalized } | undefined;
+  #isClosed = false;
 
   constructor(parts: ViewFactoryParts) {
     this.#parts = parts;
@@ -47,7 +53,8 @@ export class ViewFactory implements Listener {
   now(label = 'now()'): ViewFacade {
     if (this.#now?.view.isOpen !== true || this.#now.view.offset !== this.#parts.log.head) {
       const view = this.open(label);
-      this.#now = { view, facade: this.#releasedWhenDropped(view) };
+      const finalized = { state: this.#isClosed ? undefined : view.state };
+      this.#now = { view, finalized, facade: this.#releasedWhenDropped(view, finalized) };
     }
     return this.#now.facade;
   }
@@ -62,8 +69,10 @@ export class ViewFactory implements Listener {
     if (this.#now?.view.offset !== this.#parts.log.head) this.#now = undefined;
   }
 
+  /** A closed store can still be read. It refers to its newest view, whose finalizer would therefore never run. */
   end(): void {
-    // A closed store can still be read.
+    this.#isClosed = true;
+    if (this.#now !== undefined) this.#now.finalized.state = undefined;
   }
 
   *asOf(point: number | Date | Position, label: string, pacer: Pacer): Steps<ViewFacade> {
@@ -76,7 +85,7 @@ export class ViewFactory implements Listener {
 
   /** A view of a state, which it releases when it is closed or garbage-collected. */
   on(state: PinnedState): ViewFacade {
-    return this.#releasedWhenDropped(this.#viewOn(state));
+    return this.#releasedWhenDropped(this.#viewOn(state), { state });
   }
 
   /** Runs a query on the newest state; its view is closed afterwards. */
@@ -150,9 +159,8 @@ export class ViewFactory implements Listener {
   }
 
   /** Watches the view, not the facade: table readers and iterators that are still in use refer to the view only. */
-  #releasedWhenDropped(view: PinnedView): ViewFacade {
-    const { state } = view;
-    this.#parts.reclaimer.watch(view, () => state.release());
+  #releasedWhenDropped(view: PinnedView, finalized: Finalized): ViewFacade {
+    this.#parts.reclaimer.watch(view, () => finalized.state?.release());
     return this.#facadeOf(view);
   }
 
