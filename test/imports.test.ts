@@ -30,7 +30,7 @@ function lint(files: Readonly<Record<string, string>>): string[] {
 
 it('every folder of src belongs to a layer', () => {
   const folders = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  expect([...LAYERS, 'entries', 'protocol', 'query', 'replay', 'client', 'react', ...OUTER]).toEqual(
+  expect([...LAYERS, 'entries', 'protocol', 'query', 'replay', 'stores', 'client', 'react', ...OUTER]).toEqual(
     expect.arrayContaining(folders.map(({ name }) => name)),
   );
 });

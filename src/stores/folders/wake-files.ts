@@ -42,7 +42,8 @@ export class WakeFiles {
     const time = at > Number.MAX_SAFE_INTEGER ? Infinity : Math.max(0, Math.floor(at));
     const before = this.get(name);
     if (time === before) return;
-    const [from, to] = [this.#pathOf(name, before), this.#pathOf(name, time)];
+    const from = this.#pathOf(name, before);
+    const to = this.#pathOf(name, time);
     if (time === Infinity) await rm(from, { force: true });
     else if (before === Infinity || !(await renameIfExists(from, to))) await writeFile(to, '');
     if (time < before) await this.#disk.syncDir(this.#dir);
