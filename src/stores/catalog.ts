@@ -1,4 +1,5 @@
 import type { LogPlan } from '../log/byte-log.js';
+import type { JobRecords, StoreCopies } from './fleet/fleet-types.js';
 
 /** Where many stores are kept: the result of `fileLogs` or `postgresLogs`. */
 export interface StoreLogs<IsShared extends boolean = boolean> {
@@ -17,6 +18,8 @@ export interface StoreLogs<IsShared extends boolean = boolean> {
 export interface Catalog {
   /** How often `poll` must be called, in ms. */
   readonly pollMs: number;
+  readonly copies: StoreCopies;
+  readonly jobs: JobRecords;
   has(name: string): Promise<boolean>;
   /** The names above `after`, in the order of their UTF-8 bytes. */
   list(after: string): AsyncIterable<string>;

@@ -36,6 +36,8 @@ export interface Hosting {
   isClosing(): boolean;
   /** The stores that are open now. */
   openStores(): Iterable<readonly [name: string, store: HostedStore]>;
+  /** Calls the listener when a store has opened, before any caller gets it. */
+  onOpened(listener: (store: HostedStore) => void): void;
   /** Calls the listener just before each store closes. Returns a function that removes it. */
   onClosing(listener: (name: string, store: HostedStore) => void): () => void;
   /** A new, empty store in memory with the same definitions, against which options can be checked. */

@@ -1,11 +1,16 @@
 import { createStore } from '../full-store/create-store.js';
+import type { RestoreBackupOptions } from '../log/file/backup/folder-backups.js';
+import type { LogReport } from '../log/file/repair/verify.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import { CatalogPoller } from './catalog-poller.js';
 import type { Catalog, Elsewhere } from './catalog.js';
+import { checkFolderPath, checkImport } from './fleet/copy-checks.js';
+import type { ForEachOptions, ForEachResult, ImportedStore } from './fleet/fleet-types.js';
+import { ForEachRun, type Visitor } from './fleet/for-each.js';
 import { HOSTING, type Hold, type HostedStore, type Hosting, type ReachOptions } from './hosting.js';
 import { StoreCache } from './store-cache.js';
-import { beingDeletedError, checkStoreName } from './store-names.js';
+import { beingDeletedError, checkStoreName, notFoundError } from './store-names.js';
 import type { StoresSettings } from './stores-settings.js';
 import type { Stores, StoresStats, UseOptions } from './stores-types.js';
 
@@ -34,6 +39,7 @@ export class NamedStores implements Stores<HostedStore> {
       reach: (name, options) => this.#reach(name, options),
       isClosing: () => this.#closed !== undefined,
       openStores: () => cache.openSlots.map(({ name, resident }) => [name, resident!.store]),
+      onOpened: (listener) => void cache.openedListeners.add(listener),
       onClosing(listener) {
         cache.closingListeners.add(listener);
         return () => void cache.closingListeners.delete(listener);
@@ -92,6 +98,37 @@ export class NamedStores implements Stores<HostedStore> {
     });
   }
 
+  export(name: string, dir: string): Promise<LogReport> {
+    const { copies } = this.#catalog;
+    return this.#call(name, async () => {
+      checkFolderPath(dir);
+      let report = await copies.export(name, dir);
+      // A store gets its log when it first opens.
+      if (report === undefined) (await this.#visit(name)).release();
+      report ??= await copies.export(name, dir);
+      if (report === undefined) throw notFoundError(name);
+      return report;
+    });
+  }
+
+  import(name: string, dir: string, options: RestoreBackupOptions = {}): Promise<ImportedStore> {
+    const { copies } = this.#catalog;
+    return this.#call(name, async () => {
+      await checkImport(dir, options, this.#settings.ofStore.codec ?? copies.codec);
+      return copies.import(name, dir, options);
+    });
+  }
+
+  async forEach(work: Visitor, options: ForEachOptions = {}): Promise<ForEachResult> {
+    const parts = {
+      catalog: this.#catalog,
+      cache: this.#cache,
+      visit: (name: string) => this.#visit(name),
+      checkOpen: () => this.#checkOpen(),
+    };
+    return this.#track(new ForEachRun(parts, work, options).run());
+  }
+
   stats(): StoresStats {
     return this.#cache.stats();
   }
@@ -124,11 +161,18 @@ export class NamedStores implements Stores<HostedStore> {
     return this.#cache.slot(name).reach(staysHere ? { ...options, forwarding: 'owner' } : options);
   }
 
+  #visit(name: string): Promise<Hold> {
+    return this.#reach(name, { create: false, forwarding: 'never', isBackground: true }) as Promise<Hold>;
+  }
+
   /** Runs work on the catalog for a name. */
   async #call<A>(name: string, work: () => Promise<A>): Promise<A> {
     checkStoreName(name);
     this.#checkOpen();
-    const call = work();
+    return this.#track(work());
+  }
+
+  #track<A>(call: Promise<A>): Promise<A> {
     this.#calls.add(call);
     return call.finally(() => this.#calls.delete(call));
   }

@@ -16,12 +16,15 @@ const LARGEST_COUNT = 10;
 
 /** The stores that are open in this process. Closes those that are idle, and makes room. */
 export class StoreCache {
+  readonly openedListeners = new Set<(store: HostedStore) => void>();
   readonly closingListeners = new Set<(name: string, store: HostedStore) => void>();
   readonly #settings: StoresSettings;
   readonly #slotParts: SlotParts;
   readonly #slots = new Map<string, StoreSlot>();
   /** The open stores, least recently used first, with the memory that is counted for each. */
   readonly #open = new Map<StoreSlot, { bytes: number; readonly usedAt: number }>();
+  /** Those of them that only visits in the background have opened. */
+  readonly #visited = new Set<StoreSlot>();
   readonly #counts = { opened: 0, woken: 0, failed: 0, evicted: 0 };
   readonly #oversized = new WeakSet<StoreSlot>();
   #bytes = 0;
@@ -35,6 +38,7 @@ export class StoreCache {
       counts: this.#counts,
       // Not at once: a hold can be released within a transaction.
       onChange: (slot) => queueMicrotask(() => this.#changed(slot)),
+      onOpened: (store) => this.openedListeners.forEach((listener) => listener(store)),
       onClosing: (name, store) => this.#closing(name, store),
     };
   }
@@ -106,6 +110,8 @@ export class StoreCache {
     this.#bytes += bytes - (before?.bytes ?? 0);
     if (before?.usedAt !== usedAt) this.#open.delete(slot);
     this.#open.set(slot, { bytes, usedAt });
+    if (slot.isOnlyVisited === true) this.#visited.add(slot);
+    else this.#visited.delete(slot);
   }
 
   /** A store that exceeds the limit alone counts half of it. Otherwise, it would keep all others closed. */
@@ -123,11 +129,19 @@ export class StoreCache {
     return Math.ceil(limit / 2);
   }
 
+  /** Visited stores close first, and no other store closes for those that cannot yet. */
   #makeRoom(): void {
     const { memoryBytesMax, openMax } = this.#settings;
+    this.#evict(this.#visited, memoryBytesMax, openMax);
+    let visitedBytes = 0;
+    for (const slot of this.#visited) visitedBytes += this.#open.get(slot)!.bytes;
+    this.#evict(this.#open.keys(), memoryBytesMax + visitedBytes, openMax + this.#visited.size);
+  }
+
+  #evict(slots: Iterable<StoreSlot>, memoryBytesMax: number, openMax: number): void {
     const isFull = (): boolean => this.#bytes > memoryBytesMax || this.#open.size > openMax;
     if (!isFull()) return;
-    for (const slot of this.#open.keys()) {
+    for (const slot of slots) {
       if (!slot.isUnused || slot.resident!.isBusy) continue;
       this.#counts.evicted++;
       slot.close(true);
@@ -139,6 +153,7 @@ export class StoreCache {
     const slot = this.#slots.get(name)!;
     this.#bytes -= this.#open.get(slot)?.bytes ?? 0;
     this.#open.delete(slot);
+    this.#visited.delete(slot);
     for (const listener of this.closingListeners) listener(name, store);
   }
 }

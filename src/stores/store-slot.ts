@@ -27,6 +27,7 @@ export interface SlotParts {
   readonly counts: { opened: number; woken: number; failed: number };
   /** Called when a step has ended, and when the last caller has left. */
   readonly onChange: (slot: StoreSlot) => void;
+  readonly onOpened: (store: HostedStore) => void;
   readonly onClosing: (name: string, store: HostedStore) => void;
 }
 
@@ -36,6 +37,8 @@ export class StoreSlot {
   resident: ResidentStore | undefined;
   /** When the last caller has left, by `platform.elapsed`. Visits in the background do not count. */
   usedAt = -Infinity;
+  /** Whether all its callers were visits in the background. Undefined before the first caller. */
+  isOnlyVisited: boolean | undefined;
   readonly #parts: SlotParts;
   readonly #steps = new SerialQueue();
   readonly #holds = new Set<CallerHold>();
@@ -66,6 +69,7 @@ export class StoreSlot {
 
   async reach(options: ReachOptions): Promise<Hold | Elsewhere> {
     if (this.#ending === 'deleted') throw options.create ? beingDeletedError(this.name) : notFoundError(this.name);
+    this.isOnlyVisited = options.isBackground === true && this.isOnlyVisited !== false;
     this.#callers++;
     try {
       const found = this.#ready(options) ?? (await this.#step(() => this.#acquire(options)));
@@ -162,6 +166,7 @@ export class StoreSlot {
     try {
       this.resident = await ResidentStore.open(this.name, claim, settings);
       counts.opened++;
+      this.#parts.onOpened(this.resident.store);
       return this.resident;
     } catch (error) {
       counts.failed++;

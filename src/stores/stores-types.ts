@@ -1,7 +1,10 @@
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { LogOptions } from '../full-store/types/options.js';
+import type { RestoreBackupOptions } from '../log/file/backup/folder-backups.js';
+import type { LogReport } from '../log/file/repair/verify.js';
 import type { StoreLogs } from './catalog.js';
+import type { ForEachOptions, ForEachResult, ImportedStore } from './fleet/fleet-types.js';
 
 /** The options of `openStore` that describe one log, and so do not apply to many. */
 type OfOneLog = 'log' | 'snapshot' | 'lineage' | 'readOnly' | 'waitForLock';
@@ -83,6 +86,25 @@ export interface Stores<Store> extends AsyncDisposable {
    * @throws (rejects) `LogLocked` if it is still in use after 30 seconds; it is then removed as soon as that ends
    */
   delete(name: string): Promise<boolean>;
+  /**
+   * Copies a store with its whole history to a new folder, as a backup. The store may be in use.
+   *
+   * @throws (rejects) `OptionInvalid` with the reason `StoreNotFound`; `LogNotEmpty`, `Damaged`, `LogRefused`
+   */
+  export(name: string, dir: string): Promise<LogReport>;
+  /**
+   * Creates a store from a backup or a data folder, or from its history up to a moment. It appears whole or not at
+   * all. As in every copy, its effects wait for `store.effects.resume`.
+   *
+   * @throws (rejects) `LogNotEmpty` if the store exists; `FormatUnknown`; the errors of `restore` of a `fileLog`
+   */
+  import(name: string, dir: string, options?: RestoreBackupOptions): Promise<ImportedStore>;
+  /**
+   * Calls `work` for each store, without closing others to make room. A store that fails does not stop the rest.
+   *
+   * @throws (rejects) the reason of the `signal`; `StoreClosed`, `OptionInvalid`; `LogRefused` if the catalog fails
+   */
+  forEach(work: (store: Store, name: string) => unknown, options?: ForEachOptions): Promise<ForEachResult>;
   stats(): StoresStats;
   /** Refuses new callers, waits for the present ones, closes all stores, and lets other processes take them. */
   close(): Promise<void>;

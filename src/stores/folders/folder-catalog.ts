@@ -3,11 +3,13 @@
 //   stores/<name>/       an ordinary log; the store exists as long as this folder does
 //   wake/<name>.<time>   when it must wake up; 0 while it is open
 //   deleted/<name>       the store is deleted; this file is removed after its folder
+//   imports/             copies that are not stores yet
+//   jobs/<job>           the progress of a `forEach`
 //   lock/                the lock of the one process that uses the root
 
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { LogPlan } from '../../log/byte-log.js';
+import type { FileLogPlan } from '../../log/file/file-log.js';
 import { toMemoirError } from '../../log/file/files/file-errors.js';
 import { segmentsIn } from '../../log/file/files/file-names.js';
 import { hasCode, listIfExists, type Disk } from '../../log/file/host/disk.js';
@@ -17,17 +19,22 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { getOrInsert } from '../../platform/maps.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
 import type { Catalog, Claim, PollRequest, PollResult } from '../catalog.js';
+import type { JobRecords } from '../fleet/fleet-types.js';
 import { beingDeletedError } from '../store-names.js';
+import { FolderCopies } from './folder-copies.js';
+import { folderJobs } from './folder-jobs.js';
 import { fromFileName, toFileName } from './folder-names.js';
 import { WakeFiles } from './wake-files.js';
 
 export interface FolderCatalogOptions {
   readonly root: string;
-  readonly logIn: (dir: string, takeOver?: boolean) => LogPlan;
+  readonly logIn: (dir: string, takeOver?: boolean) => FileLogPlan;
 }
 
 export class FolderCatalog implements Catalog {
   readonly pollMs = 500;
+  readonly copies: FolderCopies;
+  readonly jobs: JobRecords;
   readonly #options: FolderCatalogOptions;
   readonly #disk: Disk;
   readonly #lock: WriterLock;
@@ -43,6 +50,12 @@ export class FolderCatalog implements Catalog {
     this.#disk = disk;
     this.#lock = lock;
     this.#wakeFiles = new WakeFiles(this.#pathOf('wake'), disk);
+    this.jobs = folderJobs(this.#pathOf('jobs'), disk);
+    this.copies = new FolderCopies({
+      ...options,
+      has: (name) => this.has(name),
+      adopt: (name, dir) => this.create(name, dir),
+    });
   }
 
   /** @throws (rejects) `LogLocked`, `LogNotEmpty`, `LogRefused` */
@@ -57,6 +70,7 @@ export class FolderCatalog implements Catalog {
       lock = await acquireWriterLock(host, join(root, 'lock'));
       const catalog = new FolderCatalog(options, host.disk, lock);
       await catalog.#wakeFiles.load();
+      await catalog.copies.removeUnfinished();
       if (lock.found.hasSilentWriter) for (const name of catalog.#wakeFiles.due(0)) catalog.#abandoned.add(name);
       for (const name of await catalog.#namesIn('deleted')) catalog.#deleted.add(name);
       return catalog;
@@ -77,11 +91,16 @@ export class FolderCatalog implements Catalog {
     yield* sorted.map(String).filter((name) => !this.#deleted.has(name));
   }
 
-  create(name: string): Promise<boolean> {
+  /** @param imported a folder that becomes the store */
+  create(name: string, imported?: string): Promise<boolean> {
     return this.#exclusive(name, async () => {
       if (this.#deleted.has(name) && !(await this.#purge(name))) throw beingDeletedError(name);
       if (await this.#exists(name)) return false;
-      await mkdir(this.#pathOf('stores', name));
+      if (imported === undefined) await mkdir(this.#pathOf('stores', name));
+      else {
+        await this.#wakeFiles.set(name, 0);
+        await this.#disk.rename(imported, this.#pathOf('stores', name));
+      }
       await this.#disk.syncDir(this.#pathOf('stores'));
       return true;
     });
@@ -139,7 +158,7 @@ export class FolderCatalog implements Catalog {
   }
 
   async #purge(name: string): Promise<boolean> {
-    if (this.#claimed.has(name)) return false;
+    if (this.#claimed.has(name) || this.copies.isExporting(name)) return false;
     await this.#wakeFiles.set(name, Infinity);
     for (const part of ['stores', 'deleted']) {
       await rm(this.#pathOf(part, name), { recursive: true, force: true });

@@ -2,10 +2,13 @@ import type { LogPlan } from '../../log/byte-log.js';
 import type { Row } from '../../log/postgres/postgres-client.js';
 import { platform } from '../../platform/platform.js';
 import type { Catalog, Claim, Elsewhere, Forwarding, PollRequest, PollResult } from '../catalog.js';
+import type { JobRecords, StoreCopies } from '../fleet/fleet-types.js';
 import { WAKE_AHEAD_MS } from '../resident-store.js';
 import { beingDeletedError } from '../store-names.js';
 import { catalogStatements } from './catalog-statements.js';
+import { postgresJobs } from './postgres-jobs.js';
 import { ProcessLease, type LeaseParts } from './process-lease.js';
+import { postgresCopies } from './store-copies.js';
 
 /** Renewals of the lease within `takeoverMs`. */
 const RENEWALS = 3;
@@ -25,6 +28,8 @@ type Polled = PollResult & { readonly peers: readonly Peer[]; readonly hasExpire
 /** The catalog of stores in PostgreSQL, which also places them on processes. */
 export class PostgresCatalog implements Catalog {
   readonly pollMs: number;
+  readonly copies: StoreCopies;
+  readonly jobs: JobRecords;
   readonly #parts: PostgresCatalogParts;
   readonly #sql: ReturnType<typeof catalogStatements>;
   readonly #lease: ProcessLease;
@@ -35,6 +40,8 @@ export class PostgresCatalog implements Catalog {
 
   constructor(parts: PostgresCatalogParts) {
     this.pollMs = Math.min(WAKE_AHEAD_MS, parts.takeoverMs / RENEWALS);
+    this.copies = postgresCopies(parts, this, parts.logNamed(parts.fleet).codec);
+    this.jobs = postgresJobs(parts);
     this.#parts = parts;
     this.#sql = catalogStatements(parts.tables);
     this.#lease = new ProcessLease(parts);

@@ -22,11 +22,15 @@ import { copyContents, type FrozenLog, type OnRead } from '../../file/backup/cop
 import { verifyContents, type ContentsReport } from '../../file/backup/verify-contents.js';
 import { lineageOfCopy } from '../../lineage.js';
 import { PostgresBlockStore } from '../postgres-block-store.js';
+import type { LogPlace } from '../log-statements.js';
+import type { Query } from '../postgres-client.js';
 import { checkPostgresOptions } from '../postgres-options.js';
 import { beginExclusive, digestOf } from '../postgres-tables.js';
 import { ALLOW_PAUSES, withConnection } from './single-connection.js';
 import { summarizeBlocks, type BlocksSummary } from './summarize-blocks.js';
 import { placeOf, TransactionStore, type LogName } from './transaction-store.js';
+
+export const BEGIN_READING = `begin isolation level repeatable read, read only; ${ALLOW_PAUSES}`;
 
 /** Where a log is. */
 export interface LogAddress extends LogName {
@@ -84,9 +88,7 @@ export class LogMaintenance {
 
   /** Copies the log to a new folder. @throws (rejects) `LogNotEmpty`, `Damaged`, `LogRefused` */
   backup(dir: string, onRead: OnRead): Promise<LogReport> {
-    return this.#read(async (log) =>
-      writeFolder(copySettings(onRead), { ...(await frozen(log)), movesConsumers: true }, dir, 'backup'),
-    );
+    return this.#read((_, store) => backUpLog(store, dir, onRead));
   }
 
   /** As `updateBackup` of a `fileLog`. */
@@ -100,40 +102,52 @@ export class LogMaintenance {
    * @returns the projections that lack rows because of an erasure after that moment
    * @throws (rejects) `LogNotEmpty`, `Damaged`, `LogRefused`, `OutcomeUnknown`, `OffsetCompacted`, `OffsetInFuture`
    */
-  async restore(
-    dir: string,
-    onRead: OnRead,
-    { at, laterReleases }: RestoreBackupOptions = {},
-  ): Promise<readonly string[]> {
-    const place = placeOf(this.address);
+  async restore(dir: string, onRead: OnRead, moment: RestoreBackupOptions = {}): Promise<readonly string[]> {
     // Opening creates the tables.
     await (await PostgresBlockStore.open(this.address)).close();
     return withConnection(this.address.connectionString, async (query) => {
-      const store = new TransactionStore(query, place);
-      await beginExclusive(query, digestOf(place.blocks, place.name));
-      await query(ALLOW_PAUSES);
-      if ((await store.range()).last > 0 || (await store.list('')).length > 0) {
-        const advice = `give another name, or delete its rows from ${place.blocks} and ${place.values}`;
-        throw new MemoirError('LogNotEmpty', `the log ${place.name} exists: ${advice}`);
-      }
-      return withFrozenFolder(nodeHost(), dir, async (from) => {
-        const past = at === undefined ? undefined : await logUntil(from, at, laterReleases);
-        await fill(store, past ?? { ...from, movesConsumers: true }, onRead);
-        await query('commit');
-        return past?.staleProjections ?? [];
-      });
+      const staleProjections = await restoreLog(query, placeOf(this.address), dir, { ...moment, onRead });
+      await query('commit');
+      return staleProjections;
     });
   }
 
   #read<A>(read: (log: BlockLog, store: TransactionStore) => Promise<A>): Promise<A> {
     return withConnection(this.address.connectionString, async (query) => {
-      await query(`begin isolation level repeatable read, read only; ${ALLOW_PAUSES}`);
+      await query(BEGIN_READING);
       const store = new TransactionStore(query, placeOf(this.address));
       const result = await read(await openLog(store), store);
       await query('rollback');
       return result;
     });
   }
+}
+
+/** Copies a log to a new folder, within a transaction that has begun with `BEGIN_READING`. */
+export async function backUpLog(store: TransactionStore, dir: string, onRead: OnRead = () => {}): Promise<LogReport> {
+  const log = await frozen(await openLog(store));
+  return writeFolder(copySettings(onRead), { ...log, movesConsumers: true }, dir, 'backup');
+}
+
+/** Creates a log from a folder, in a new transaction that the caller commits. Returns the stale projections. */
+export async function restoreLog(
+  query: Query,
+  place: LogPlace,
+  dir: string,
+  { at, laterReleases, onRead = () => {} }: RestoreBackupOptions & { readonly onRead?: OnRead },
+): Promise<readonly string[]> {
+  const store = new TransactionStore(query, place);
+  await beginExclusive(query, digestOf(place.blocks, place.name));
+  await query(ALLOW_PAUSES);
+  if ((await store.range()).last > 0 || (await store.list('')).length > 0) {
+    const advice = `give another name, or delete its rows from ${place.blocks} and ${place.values}`;
+    throw new MemoirError('LogNotEmpty', `the log ${place.name} exists: ${advice}`);
+  }
+  return withFrozenFolder(nodeHost(), dir, async (from) => {
+    const past = at === undefined ? undefined : await logUntil(from, at, laterReleases);
+    await fill(store, past ?? { ...from, movesConsumers: true }, onRead);
+    return past?.staleProjections ?? [];
+  });
 }
 
 function copySettings(onRead: OnRead): FolderCopySettings {

@@ -1,7 +1,8 @@
 import pg from 'pg';
 
+import { MemoirError } from '../../../platform/errors.js';
 import { SerialQueue } from '../../../platform/serial-queue.js';
-import { AS_TEXT, type Query } from '../postgres-client.js';
+import { AS_TEXT, type PostgresClient, type Query } from '../postgres-client.js';
 import { postgresError } from '../postgres-errors.js';
 
 /** The time limits of connecting and of a statement, in ms. */
@@ -20,23 +21,36 @@ export async function withConnection<A>(connectionString: string, work: (query: 
   const client = await connect(connectionString).catch((cause: unknown) => {
     throw postgresError(cause, false);
   });
-  // `pg` deprecates sending a statement while another one runs.
-  const queue = new SerialQueue();
-  const query: Query = async (text, values = []) => {
-    try {
-      const results = await queue.run(() =>
-        client.query({ text, values: [...values], rowMode: 'array', types: AS_TEXT }),
-      );
-      return [results].flat().at(-1)!.rows;
-    } catch (cause) {
-      throw postgresError(cause, text === 'commit');
-    }
-  };
+  const query = inOrder(async (text, values = []) => {
+    const results = await client.query({ text, values: [...values], rowMode: 'array', types: AS_TEXT });
+    return [results].flat().at(-1)!.rows;
+  });
   try {
     return await work(query);
   } finally {
     await client.end();
   }
+}
+
+/** The same on a connection of a pool. Work that succeeds must end its transaction. */
+export async function withPooledConnection<A>(client: PostgresClient, work: (query: Query) => Promise<A>): Promise<A> {
+  try {
+    return await client.attempt((query) => work(inOrder(query)), STATEMENT_MS);
+  } catch (error) {
+    throw error instanceof MemoirError ? error : postgresError(error, false);
+  }
+}
+
+/** `pg` deprecates sending a statement while another one runs. */
+function inOrder(query: Query): Query {
+  const queue = new SerialQueue();
+  return async (text, values) => {
+    try {
+      return await queue.run(() => query(text, values));
+    } catch (cause) {
+      throw postgresError(cause, text === 'commit');
+    }
+  };
 }
 
 async function connect(connectionString: string): Promise<pg.Client> {

@@ -1,0 +1,58 @@
+import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
+import type { RestoreBackupOptions } from '../../log/file/backup/folder-backups.js';
+import type { LogReport } from '../../log/file/repair/verify.js';
+
+/** Options of `forEach` of many stores. */
+export interface ForEachOptions {
+  /**
+   * Keeps the progress under this name. A later call with it visits only the stores that are left or have failed.
+   * After a crash, those of the last second are visited again.
+   */
+  readonly job?: string | undefined;
+  /** How many stores are visited at the same time, while the process has room. Default: 4. */
+  readonly concurrency?: number | undefined;
+  /** Called after each store. */
+  readonly onProgress?: ((progress: ForEachProgress) => void) | undefined;
+  /** Stops after the visits that are under way. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** How far a call of `forEach` is. The numbers leave out what earlier calls have done. */
+export interface ForEachProgress {
+  /** The store whose visit has just ended. */
+  readonly name: string;
+  readonly done: number;
+  readonly failed: number;
+  readonly total: number;
+}
+
+/** What a call of `forEach` has done. */
+export interface ForEachResult {
+  /** The number of stores that were visited without an error. */
+  readonly done: number;
+  /** The stores that did not open, or for which the function has thrown. */
+  readonly failures: readonly { readonly name: string; readonly error: unknown }[];
+}
+
+/** The result of `import` of many stores. */
+export interface ImportedStore {
+  /** With `at`: the projections that lack rows because of a later erasure. Call `store.rebuild` for each. */
+  readonly staleProjections: readonly string[];
+}
+
+/** The part of a catalog that copies stores. */
+export interface StoreCopies {
+  /** That of the logs. */
+  readonly codec: ByteCodec;
+  /** Undefined if there is no such store, or if it has no log yet. */
+  export(name: string, dir: string): Promise<LogReport | undefined>;
+  /** The store appears whole and due, or not at all. @throws (rejects) `LogNotEmpty` if it exists */
+  import(name: string, dir: string, moment: RestoreBackupOptions): Promise<ImportedStore>;
+}
+
+/** The part of a catalog that keeps a text for each job. Jobs have names like those of stores. */
+export interface JobRecords {
+  load(job: string): Promise<string | undefined>;
+  /** Replaces the text atomically. */
+  save(job: string, text: string): Promise<void>;
+}

@@ -1,0 +1,147 @@
+import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import type { Catalog } from '../catalog.js';
+import type { Hold, HostedStore } from '../hosting.js';
+import type { StoreCache } from '../store-cache.js';
+import { isStoreName } from '../store-names.js';
+import type { ForEachOptions, ForEachResult } from './fleet-types.js';
+import { JobProgress } from './job-progress.js';
+
+const CONCURRENCY = 4;
+/** The time between two saves of the progress, in ms. */
+const SAVE_MS = 1000;
+/** How long a full process waits for the effects of a visited store, and the time between two looks, in ms. */
+const BUSY_MS = 3000;
+const LOOK_MS = 5;
+
+export interface ForEachParts {
+  readonly catalog: Catalog;
+  readonly cache: StoreCache;
+  /** Holds a store without counting that as a use. */
+  readonly visit: (name: string) => Promise<Hold>;
+  /** @throws `StoreClosed` */
+  readonly checkOpen: () => void;
+}
+
+export type Visitor = (store: HostedStore, name: string) => unknown;
+
+/** One call of `forEach`. */
+export class ForEachRun {
+  readonly #parts: ForEachParts;
+  readonly #work: Visitor;
+  readonly #options: ForEachOptions;
+  readonly #progress: JobProgress;
+  readonly #running = new Set<Promise<void>>();
+  readonly #failures: ForEachResult['failures'][number][] = [];
+  #done = 0;
+  #total = 0;
+  /** An error that is not a store's: of `onProgress`, or of saving the progress. */
+  #fatal: { readonly error: unknown } | undefined;
+  #onVisited: (() => void) | undefined;
+
+  /** @throws `OptionInvalid` */
+  constructor(parts: ForEachParts, work: Visitor, options: ForEachOptions) {
+    checkForEach(work, options);
+    this.#parts = parts;
+    this.#work = work;
+    this.#options = options;
+    this.#progress = new JobProgress(parts.catalog.jobs, options.job);
+  }
+
+  async run(): Promise<ForEachResult> {
+    const progress = this.#progress;
+    this.#checkGoingOn();
+    await progress.load();
+    const saving = setInterval(() => void progress.save().catch(this.#stop), SAVE_MS);
+    await this.#startAll().catch(this.#stop);
+    await Promise.all(this.#running);
+    clearInterval(saving);
+    await progress.save();
+    if (this.#fatal !== undefined) throw this.#fatal.error;
+    return { done: this.#done, failures: this.#failures };
+  }
+
+  async #startAll(): Promise<void> {
+    const { catalog, cache } = this.#parts;
+    const { concurrency = CONCURRENCY } = this.#options;
+    const progress = this.#progress;
+    const names = [...progress.unfinished];
+    const retries = names.length;
+    if (progress.after !== null) for await (const name of catalog.list(progress.after)) names.push(name);
+    this.#total = names.length;
+    for (const [i, name] of names.entries()) {
+      while (this.#running.size >= (cache.hasRoom ? concurrency : 1))
+        await new Promise<void>((resolve) => (this.#onVisited = resolve));
+      this.#checkGoingOn();
+      progress.unfinished.add(name);
+      if (i >= retries) progress.after = name;
+      const visit = this.#visit(name)
+        .catch(this.#stop)
+        .finally(() => {
+          this.#running.delete(visit);
+          this.#onVisited?.();
+        });
+      this.#running.add(visit);
+    }
+    progress.after = null;
+  }
+
+  async #visit(name: string): Promise<void> {
+    try {
+      if (await this.#workOn(name)) this.#done++;
+      else this.#total--;
+      this.#progress.unfinished.delete(name);
+    } catch (error) {
+      this.#failures.push({ name, error });
+    }
+    this.#options.onProgress?.({ name, done: this.#done, failed: this.#failures.length, total: this.#total });
+    const deadline = platform.elapsed() + BUSY_MS;
+    while (this.#takesScarceRoom(name) && platform.elapsed() < deadline) await platform.wait(LOOK_MS);
+  }
+
+  /** Returns false if the store has been deleted. */
+  async #workOn(name: string): Promise<boolean> {
+    const hold = await this.#parts.visit(name).catch((error: unknown) => {
+      if (error instanceof MemoirError && error.reason === 'StoreNotFound') return undefined;
+      throw error;
+    });
+    if (hold === undefined) return false;
+    try {
+      await this.#work(hold.store, name);
+      return true;
+    } finally {
+      hold.release();
+    }
+  }
+
+  /** A store stays open while its effects run, so a fast job could pile up any number of them. */
+  #takesScarceRoom(name: string): boolean {
+    const { cache } = this.#parts;
+    const slot = cache.find(name);
+    return !cache.hasRoom && slot?.isOnlyVisited === true && slot.resident?.isBusy === true;
+  }
+
+  #checkGoingOn(): void {
+    if (this.#fatal !== undefined) throw this.#fatal.error;
+    this.#options.signal?.throwIfAborted();
+    this.#parts.checkOpen();
+  }
+
+  readonly #stop = (error: unknown): void => {
+    this.#fatal ??= { error };
+  };
+}
+
+function checkForEach(work: unknown, options: ForEachOptions): void {
+  if (typeof work !== 'function')
+    throw new MemoirError('OptionInvalid', `forEach needs a function of the store, got ${show(work)}`);
+  checkOptions('forEach', options, ['job', 'concurrency', 'onProgress', 'signal']);
+  const check = (path: keyof ForEachOptions, rule: string, isValid: (value: unknown) => boolean): void => {
+    if (options[path] !== undefined && !isValid(options[path]))
+      throw new MemoirError('OptionInvalid', `${path} must be ${rule}, got ${show(options[path])}`, { path });
+  };
+  check('job', 'a text that could name a store', isStoreName);
+  check('concurrency', 'a whole number above 0', (value) => Number.isInteger(value) && Number(value) > 0);
+  check('onProgress', 'a function', (value) => typeof value === 'function');
+  check('signal', 'an AbortSignal', (value) => value instanceof AbortSignal);
+}

@@ -1,0 +1,69 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
+import type { RestoreBackupOptions } from '../../log/file/backup/folder-backups.js';
+import { checkOutside } from '../../log/file/backup/folders.js';
+import type { FileLogPlan } from '../../log/file/file-log.js';
+import type { LogReport } from '../../log/file/repair/verify.js';
+import { platform } from '../../platform/platform.js';
+import { existsError } from '../fleet/copy-checks.js';
+import type { ImportedStore, StoreCopies } from '../fleet/fleet-types.js';
+import { toFileName } from './folder-names.js';
+
+export interface FolderCopiesParts {
+  readonly root: string;
+  readonly logIn: (dir: string) => FileLogPlan;
+  readonly has: (name: string) => Promise<boolean>;
+  /** Makes a folder a store that is due. Returns false if the store exists. */
+  readonly adopt: (name: string, dir: string) => Promise<boolean>;
+}
+
+/** Copies stores out of a root folder, and into it. */
+export class FolderCopies implements StoreCopies {
+  readonly codec: ByteCodec;
+  readonly #parts: FolderCopiesParts;
+  /** Where imports are until they are complete. */
+  readonly #importsDir: string;
+  /** The name of the store, for each export that is under way. */
+  readonly #exports: string[] = [];
+
+  constructor(parts: FolderCopiesParts) {
+    this.codec = parts.logIn(parts.root).codec;
+    this.#parts = parts;
+    this.#importsDir = join(parts.root, 'imports');
+  }
+
+  /** Removes what a crash has left. Call it with the lock of the root. */
+  removeUnfinished(): Promise<void> {
+    return rm(this.#importsDir, { recursive: true, force: true });
+  }
+
+  /** Its files must then stay, or the copy could lack some. */
+  isExporting(name: string): boolean {
+    return this.#exports.includes(name);
+  }
+
+  async export(name: string, dir: string): Promise<LogReport | undefined> {
+    const { root, logIn, has } = this.#parts;
+    checkOutside(dir, root);
+    this.#exports.push(name);
+    try {
+      return (await has(name)) ? await logIn(join(root, 'stores', toFileName(name))).backup(dir) : undefined;
+    } finally {
+      this.#exports.splice(this.#exports.indexOf(name), 1);
+    }
+  }
+
+  async import(name: string, dir: string, moment: RestoreBackupOptions): Promise<ImportedStore> {
+    const { logIn, has, adopt } = this.#parts;
+    if (await has(name)) throw existsError(name);
+    const copy = join(this.#importsDir, platform.lineage());
+    try {
+      const { staleProjections = [] } = await logIn(copy).restore(dir, moment);
+      if (!(await adopt(name, copy))) throw existsError(name);
+      return { staleProjections };
+    } finally {
+      await rm(copy, { recursive: true, force: true });
+    }
+  }
+}

@@ -1,0 +1,29 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { writeAtomically } from '../../log/file/files/atomic-write.js';
+import { toMemoirError } from '../../log/file/files/file-errors.js';
+import { hasCode, type Disk } from '../../log/file/host/disk.js';
+import type { JobRecords } from '../fleet/fleet-types.js';
+import { toFileName } from './folder-names.js';
+
+/** Keeps the progress of each job in a file. */
+export function folderJobs(dir: string, disk: Disk): JobRecords {
+  return {
+    async load(job) {
+      try {
+        return await readFile(join(dir, toFileName(job)), 'utf8');
+      } catch (error) {
+        if (hasCode(error, 'ENOENT')) return undefined;
+        throw toMemoirError(error, `cannot read the progress of a job in ${dir}`);
+      }
+    },
+    async save(job, text) {
+      try {
+        await disk.makeDir(dir);
+        await writeAtomically(disk, dir, toFileName(job), [Buffer.from(text)]);
+      } catch (error) {
+        throw toMemoirError(error, `cannot save the progress of a job in ${dir}`);
+      }
+    },
+  };
+}
