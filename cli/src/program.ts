@@ -14,6 +14,7 @@ import { repairCommand } from './subcommands/repair.js';
 import { replayCommand } from './subcommands/replay.js';
 import { rowsCommand } from './subcommands/rows.js';
 import { sqlCommand } from './subcommands/sql.js';
+import { storesCommand } from './subcommands/stores.js';
 import { studioCommand } from './subcommands/studio.js';
 import { undoCommand } from './subcommands/undo.js';
 import { verifyCommand } from './subcommands/verify.js';
@@ -40,6 +41,7 @@ const COMMANDS = [
   backupCommand,
   restoreCommand,
   lockCommand,
+  storesCommand,
 ];
 
 /** @param write receives the text of `--help` */
@@ -53,9 +55,15 @@ export function createProgram(terminal: Terminal, write: (text: string) => void)
   for (const create of COMMANDS)
     program.addCommand(
       create(terminal)
-        .option('--log <name>', 'with a URL: the name of the log. The password can be in PGPASSWORD')
+        .option(
+          '--log <name>',
+          'with a URL: the name of the log, or that of postgresLogs. The password can be in PGPASSWORD',
+        )
         .option('--schema <name>', "with a URL: the schema of memoir's tables (default: by the search_path)"),
     );
+  for (const command of program.commands)
+    if (command.name() !== 'stores')
+      command.option('--store <name>', 'with a root folder or a URL: one of many stores');
   for (const command of [program, ...program.commands])
     command
       .exitOverride()

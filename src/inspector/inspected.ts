@@ -5,6 +5,7 @@ import type { Answers, Bounds } from './answers.js';
 import { RequestProblem, type RequestParameters } from './request-parameters.js';
 import type { Moment, Source } from './source.js';
 import type { SqlRunner } from './sql-runner.js';
+import type { StoreAccess } from './store-access.js';
 
 /** What one inspector shows. */
 export interface Inspected {
@@ -18,6 +19,12 @@ export interface Inspected {
   readonly sql: SqlRunner | undefined;
 }
 
+/** The same before a request, which may choose the store. */
+export interface Inspection extends Omit<Inspected, 'source' | 'title'> {
+  readonly access: StoreAccess;
+  readonly title: string | undefined;
+}
+
 /** A projection that follows the store. */
 export interface InspectedProjection {
   readonly head: number;
@@ -27,7 +34,7 @@ export interface InspectedProjection {
 }
 
 export interface RequestContext {
-  /** Aborted when the browser no longer waits for the answer. */
+  /** Aborted when the browser no longer waits for the answer, or the store is about to close. */
   readonly signal: AbortSignal;
   readonly request: IncomingMessage;
 }

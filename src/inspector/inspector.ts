@@ -8,14 +8,18 @@ import {
   type Tables,
   type View,
 } from '../entries/index.js';
-import type { Inspected, InspectedProjection } from './inspected.js';
+import type { Stores } from '../entries/stores.js';
+import type { Inspection, InspectedProjection } from './inspected.js';
 import { handleRequest } from './request-handler.js';
 import type { Moment, Source } from './source.js';
 import type { SqlRunner } from './sql-runner.js';
+import { storeAccess } from './store-access.js';
 
 /** Options of `inspector`. */
 export interface InspectorOptions<S extends Tables> {
-  /** Shown at the top of the page. Default: `memoir`. */
+  /** With many stores: the name of the one to show, or a function that finds it for each request. */
+  readonly store?: string | ((request: IncomingMessage) => string);
+  /** Shown at the top of the page. Default: the name of the store, or `memoir`. */
   readonly title?: string;
   /** Shows a button that undoes a batch. Default: false, so that the page only reads. */
   readonly allowUndo?: boolean;
@@ -32,7 +36,7 @@ export interface InspectorOptions<S extends Tables> {
 /** Handles a request as `node:http`, Express and similar frameworks pass it. */
 export type InspectorHandler = (request: IncomingMessage, response: ServerResponse) => void;
 
-const OPTIONS = ['title', 'allowUndo', 'actor', 'queries', 'projections', 'sql'];
+const OPTIONS = ['title', 'allowUndo', 'actor', 'queries', 'projections', 'sql', 'store'];
 
 /**
  * Creates a web page that shows a store: its tables at any point in their history, the log, and the log's readers.
@@ -41,7 +45,7 @@ const OPTIONS = ['title', 'allowUndo', 'actor', 'queries', 'projections', 'sql']
  *
  * A long search yields to the event loop every few milliseconds.
  *
- * @param store any store, also a read-only one
+ * @param store any store, also a read-only one; or the result of `openStores`, with the option `store`
  * @param options what else the page shows and allows; see {@link InspectorOptions}
  * @returns a handler for the requests below any path, such as `app.use('/store', inspector(store))`
  * @throws `OptionInvalid`
@@ -59,18 +63,18 @@ const OPTIONS = ['title', 'allowUndo', 'actor', 'queries', 'projections', 'sql']
  * ```
  */
 export function inspector<S extends Tables, E extends EventSchemas>(
-  store: ReadableStore<S, E>,
+  store: ReadableStore<S, E> | Stores<ReadableStore<S, E>>,
   options: InspectorOptions<S> = {},
 ): InspectorHandler {
   const unknown = Object.keys(options).find((name) => !OPTIONS.includes(name));
   if (unknown !== undefined)
     throw new MemoirError('OptionInvalid', `inspector has no option ${unknown}: use ${OPTIONS.join(', ')}`);
-  const { title = 'memoir', allowUndo = false, actor, queries = {}, projections = {}, sql } = options;
-  const source = store as unknown as Source;
-  if (allowUndo && typeof source.undo !== 'function')
+  const { title, allowUndo = false, actor, queries = {}, projections = {}, sql } = options;
+  const access = storeAccess(store, options.store);
+  if (allowUndo && options.store === undefined && typeof (store as unknown as Source).undo !== 'function')
     throw new MemoirError('OptionInvalid', 'allowUndo needs a store that can be written, and this one is read-only');
-  const inspected: Inspected = {
-    source,
+  const inspection: Inspection = {
+    access,
     title,
     canUndo: allowUndo,
     actor,
@@ -78,5 +82,5 @@ export function inspector<S extends Tables, E extends EventSchemas>(
     queries: new Map(Object.entries(queries) as [string, (moment: Moment) => unknown][]),
     projections: new Map<string, InspectedProjection>(Object.entries(projections)),
   };
-  return (request, response) => void handleRequest(inspected, request, response);
+  return (request, response) => void handleRequest(inspection, request, response);
 }

@@ -12,7 +12,7 @@ import { rowsAnswer } from './answers/rows.js';
 import { sqlAnswer } from './answers/sql.js';
 import { undoAnswer } from './answers/undo.js';
 import type { Answers } from './answers.js';
-import type { Answer, Inspected, RequestContext } from './inspected.js';
+import type { Answer, Inspection, RequestContext } from './inspected.js';
 import { pageFile } from './page-files.js';
 import { RequestParameters, RequestProblem } from './request-parameters.js';
 
@@ -51,13 +51,13 @@ const HEADERS = {
 
 /** Sends the answer to a request, or says why there is none. */
 export async function handleRequest(
-  inspected: Inspected,
+  inspection: Inspection,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   try {
     for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
-    await answer(inspected, request, response);
+    await answer(inspection, request, response);
   } catch (error) {
     // The program has answered itself, for example after a time limit.
     if (response.headersSent) return;
@@ -66,7 +66,7 @@ export async function handleRequest(
   }
 }
 
-async function answer(inspected: Inspected, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function answer(inspection: Inspection, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { name, search } = targetOf(request);
   if (isMountPoint(request, name)) {
     // The page is in a folder, because its URLs are relative.
@@ -77,11 +77,18 @@ async function answer(inspected: Inspected, request: IncomingMessage, response: 
   if (Object.hasOwn(ANSWERS, name)) {
     const closed = new AbortController();
     response.once('close', () => closed.abort());
-    const context: RequestContext = { signal: closed.signal, request };
     // On an open connection, the page could ask for ever after `server.close()`, which would never end.
     if (name === 'news') response.shouldKeepAlive = false;
-    const result = await ANSWERS[name as keyof Answers](inspected, new RequestParameters(search), context);
-    return sendJson(response, 200, result);
+    const held = await inspection.access(request);
+    try {
+      const signal = held.signal === undefined ? closed.signal : AbortSignal.any([closed.signal, held.signal]);
+      const context: RequestContext = { signal, request };
+      const inspected = { ...inspection, source: held.store, title: inspection.title ?? held.name ?? 'memoir' };
+      const result = await ANSWERS[name as keyof Answers](inspected, new RequestParameters(search), context);
+      return sendJson(response, 200, result);
+    } finally {
+      held.release?.();
+    }
   }
   const file = await pageFile(name === '' ? 'index.html' : name);
   if (file === undefined) throw new RequestProblem(404, `there is no ${name}`);
@@ -123,6 +130,7 @@ function problemOf(error: unknown): { readonly status: number; readonly message:
   if (error instanceof RequestProblem) return error;
   if (!(error instanceof MemoirError)) return { status: 500, message: messageOf(error) };
   const { code, message } = error;
+  if (error.reason === 'StoreNotFound') return { status: 404, message: 'there is no such store' };
   // The batch or state was there, and retention has dropped it.
   if (code === 'OffsetCompacted') return { status: 410, message };
   return { status: code === 'Conflict' ? 409 : 400, message };

@@ -1,6 +1,8 @@
-import type { IndexStats, StoreStats, TableStats } from '../entries/index.js';
+import type { IndexStats, TableStats } from '../entries/index.js';
 import type { LabelLimit } from './label-limit.js';
+import type { MeasuredStats } from './measured-stats.js';
 import type { Sample } from './sample.js';
+import { OF_STORES } from './stores-definitions.js';
 
 /**
  * A metric, under the name that the conventions of each system give it.
@@ -22,7 +24,7 @@ export interface NumberMetric extends MetricDefinition {
   readonly kind: 'counter' | 'sum' | 'gauge';
   /** True for a Unix time, whose age is of interest. */
   readonly isTimestamp?: boolean;
-  readonly read: (stats: StoreStats, labels: LabelLimit) => readonly Sample[];
+  readonly read: (stats: MeasuredStats, labels: LabelLimit) => readonly Sample[];
 }
 
 export interface HistogramMetric extends MetricDefinition {
@@ -30,7 +32,9 @@ export interface HistogramMetric extends MetricDefinition {
 }
 
 /** The metrics of a store as a whole. One that reads undefined does not apply to the store. */
-const TOTALS: readonly (Omit<NumberMetric, 'read'> & { readonly read: (stats: StoreStats) => number | undefined })[] = [
+const TOTALS: readonly (Omit<NumberMetric, 'read'> & {
+  readonly read: (stats: MeasuredStats) => number | undefined;
+})[] = [
   {
     prometheus: 'memoir_transactions_total',
     openTelemetry: 'memoir.transactions',
@@ -293,24 +297,25 @@ function sum(a: number, b: number): number {
 export const NUMBERS: readonly NumberMetric[] = [
   ...TOTALS.map((metric) => ({
     ...metric,
-    read(stats: StoreStats) {
+    read(stats: MeasuredStats) {
       const value = metric.read(stats);
       return value === undefined ? [] : [{ value }];
     },
   })),
   ...TABLES.map((metric) => ({
     ...metric,
-    read: ({ tables }: StoreStats) =>
+    read: ({ tables }: MeasuredStats) =>
       Object.entries(tables).map(([table, one]) => ({ value: metric.read(one), labels: { table } })),
   })),
   ...INDEXES.map((metric) => ({
     ...metric,
-    read: ({ tables }: StoreStats) =>
+    read: ({ tables }: MeasuredStats) =>
       Object.entries(tables).flatMap(([table, { indexes }]) =>
         Object.entries(indexes).map(([index, one]) => ({ value: metric.read(one), labels: { table, index } })),
       ),
   })),
   ...LABELLED,
+  ...OF_STORES,
 ];
 
 export const HISTOGRAMS: readonly HistogramMetric[] = [

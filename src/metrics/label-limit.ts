@@ -25,7 +25,7 @@ export class LabelLimit {
     const samples = new Map<string, Sample>();
     for (const reader of readers) {
       const { kind } = reader;
-      const label = this.#limited(reader.label.toWellFormed());
+      const label = this.limited(reader.label.toWellFormed());
       const key = JSON.stringify([kind, label]);
       const value = valueOf(reader);
       const found = samples.get(key);
@@ -34,7 +34,7 @@ export class LabelLimit {
     return [...samples.values()];
   }
 
-  #limited(label: string): string {
+  limited(label: string): string {
     if (this.#known.has(label)) return label;
     if (this.#known.size === LABELS_MAX) return 'other';
     this.#known.add(label);

@@ -1,5 +1,5 @@
-import type { StoreStats } from '../entries/index.js';
 import { HISTOGRAMS, NUMBERS, type NumberMetric } from './definitions.js';
+import type { MeasuredStats } from './measured-stats.js';
 import type { NamedStore } from './named-store.js';
 import type { Labels } from './sample.js';
 
@@ -62,7 +62,7 @@ class ObservedMetric {
     this.instrument = instrument;
   }
 
-  observe(observer: BatchObserver, stores: readonly (NamedStore & { readonly stats: StoreStats })[]): void {
+  observe(observer: BatchObserver, stores: readonly (NamedStore & { readonly stats: MeasuredStats })[]): void {
     const { kind, read, isTimestamp = false } = this.#metric;
     const ended = new Map(this.#series);
     for (const { name, stats, labels: limit } of stores) {

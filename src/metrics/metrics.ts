@@ -1,6 +1,6 @@
 import { MemoirError } from '../entries/index.js';
 import { addInstruments, type Meter } from './meter.js';
-import { namedStores, type MeasuredStore } from './named-store.js';
+import { namedStores, type MeasuredStore, type MeasuredStores } from './named-store.js';
 import { prometheusText } from './prometheus-text.js';
 
 /** The metrics of one or several stores. */
@@ -22,7 +22,8 @@ export interface StoreMetrics {
  * Measures stores for Prometheus and OpenTelemetry: transactions and their errors, durations, sizes, history, and the
  * lag of subscribers.
  *
- * @param stores a store, or several by name; the name is the label `store`, and `default` for a single one
+ * @param stores a store, or several by name; the name is the label `store`, and `default` for a single one. The
+ *   result of `openStores` counts as one store.
  * @throws `OptionInvalid` if `stores` is neither a store nor an object of stores
  *
  * @example
@@ -40,7 +41,9 @@ export interface StoreMetrics {
  * console.log(line); // memoir_table_rows{store="shop",table="tasks"} 1
  * ```
  */
-export function metrics(stores: MeasuredStore | Readonly<Record<string, MeasuredStore>>): StoreMetrics {
+export function metrics(
+  stores: MeasuredStore | MeasuredStores | Readonly<Record<string, MeasuredStore | MeasuredStores>>,
+): StoreMetrics {
   const named = namedStores(stores);
   return {
     contentType: 'text/plain; version=0.0.4; charset=utf-8',

@@ -1,28 +1,33 @@
 import { MemoirError, type StoreStats } from '../entries/index.js';
+import type { StoresStats } from '../entries/stores.js';
+import { HOSTING } from '../stores/hosting.js';
+import { histogramsOf, type Histograms } from './histograms.js';
 import { LabelLimit } from './label-limit.js';
+import type { MeasuredStats } from './measured-stats.js';
+import { SummedStores, type ManyStores } from './summed-stores.js';
 
 /** Any store: in memory, durable, shared or read-only, a projection, or the store of a replica or state machine. */
 export interface MeasuredStore {
   stats(): StoreStats;
 }
 
-/** The listeners of a histogram get each duration in seconds. */
-interface Histogram {
-  readonly listeners: Set<(seconds: number) => void>;
+/** The result of `openStores`. Its stores are added up. */
+export interface MeasuredStores {
+  stats(): StoresStats;
 }
+
+type Measured = MeasuredStore | MeasuredStores;
 
 /** A store and its name in the metrics. */
 export interface NamedStore {
   readonly name: string;
-  readonly store: MeasuredStore;
+  readonly store: { stats(): MeasuredStats };
   readonly labels: LabelLimit;
-  readonly histograms: { readonly durations?: Histogram; readonly syncs?: Histogram | undefined };
+  readonly histograms: Histograms;
 }
 
-const HISTOGRAMS = Symbol.for('memoir.histograms');
-
 /** @param given a store, or stores by name */
-export function namedStores(given: MeasuredStore | Readonly<Record<string, MeasuredStore>>): readonly NamedStore[] {
+export function namedStores(given: Measured | Readonly<Record<string, Measured>>): readonly NamedStore[] {
   if (isStore(given)) return [named('default', given)];
   if (typeof given === 'object' && (given as unknown) !== null) {
     const entries = Object.entries(given);
@@ -32,11 +37,12 @@ export function namedStores(given: MeasuredStore | Readonly<Record<string, Measu
   throw new MemoirError('OptionInvalid', 'metrics needs a store, or stores by name, such as { orders, users }');
 }
 
-function isStore(given: unknown): given is MeasuredStore {
+function isStore(given: unknown): given is Measured {
   return typeof (given as Partial<MeasuredStore> | null | undefined)?.stats === 'function';
 }
 
-function named(name: string, store: MeasuredStore): NamedStore {
-  const { [HISTOGRAMS]: histograms } = store as { readonly [HISTOGRAMS]?: () => NamedStore['histograms'] };
-  return { name: name.toWellFormed(), store, labels: new LabelLimit(), histograms: histograms?.call(store) ?? {} };
+function named(name: string, given: Measured): NamedStore {
+  const store = HOSTING in given ? SummedStores.of(given as ManyStores) : (given as MeasuredStore);
+  const histograms = store instanceof SummedStores ? store.histograms : histogramsOf(store);
+  return { name: name.toWellFormed(), store, labels: new LabelLimit(), histograms };
 }

@@ -3,7 +3,7 @@ import { fileLog, type RestoreBackupOptions, type RestoredLog } from 'memoir/log
 
 import { OWN_LIBRARY } from '../data/definitions.js';
 import { Folder, isBeingReplaced } from '../data/folder.js';
-import { folderAt, locate, type DataOptions } from '../data/locate.js';
+import { folderAt, locate, locateStores, targetFolderAt, type DataOptions } from '../data/locate.js';
 import { parseTime } from '../data/source.js';
 import type { Contents, StoredLog } from '../data/stored-log.js';
 import { EXIT, Failure, isMemoirError } from '../failure.js';
@@ -13,6 +13,7 @@ import { ReadProgress } from '../output/read-progress.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { isPostgresUrl } from '../postgres/connection-url.js';
 import { needsAvro, PostgresLog } from '../postgres/postgres-log.js';
+import { openCatalog } from '../stores/claim-store.js';
 import { runUpdate, type UpdateOptions } from './update-backup.js';
 
 interface Options extends DataOptions {
@@ -21,15 +22,18 @@ interface Options extends DataOptions {
   readonly laterReleases?: 'keep' | 'forget';
 }
 
+const IN_AVRO = 'its rows are in Avro: pass `codec: avro` from memoir/avro to';
+
 type OnRead = (bytes: number) => void;
 
 export function runBackup(terminal: Terminal, from: string, to: string, options: UpdateOptions): Promise<void> {
   if (options.update === true || options.every !== undefined) return runUpdate(terminal, from, to, options);
   if (isPostgresUrl(to)) return copyToPostgres(terminal, from, to, options);
-  return copyToFolder(terminal, from, to, options, (onRead) => fileLog({ dir: from, onRead }).backup(to));
+  return copyToFolder(terminal, from, to, options, (onRead, dir) => fileLog({ dir, onRead }).backup(to));
 }
 
 export async function runRestore(terminal: Terminal, from: string, to: string, options: Options): Promise<void> {
+  if (options.store !== undefined) return restoreStore(terminal, from, to, options.store, options);
   if (isPostgresUrl(to)) return copyToPostgres(terminal, from, to, options);
   const moment = momentOf(options);
   if (moment.at !== undefined && isPostgresUrl(from))
@@ -48,12 +52,12 @@ async function copyToFolder(
   from: string,
   to: string,
   options: Options,
-  copyFolder: (onRead: OnRead) => Promise<RestoredLog>,
+  copyFolder: (onRead: OnRead, from: string) => Promise<RestoredLog>,
 ): Promise<void> {
-  const target = folderAt(to);
+  const target = targetFolderAt(to);
   const source = await locate(from, options);
   const report = await copy<RestoredLog>(terminal, source, target, (onRead) =>
-    source instanceof PostgresLog ? source.existing.backup(to, onRead) : copyFolder(onRead),
+    source instanceof PostgresLog ? source.existing.backup(to, onRead) : copyFolder(onRead, source.dir),
   );
   await printCopy(terminal, target, report, sizeOf(report), options);
   warnOfStale(terminal, report.staleProjections ?? []);
@@ -61,6 +65,7 @@ async function copyToFolder(
 
 async function copyToPostgres(terminal: Terminal, from: string, url: string, options: Options): Promise<void> {
   const moment = momentOf(options);
+  if (options.store !== undefined) throw new Failure(EXIT.usage, 'the backup of a store must be a folder');
   if (isPostgresUrl(from))
     throw new Failure(EXIT.usage, 'one side must be a folder: back the log up to a folder, and restore it from there');
   const source = folderAt(from);
@@ -80,8 +85,30 @@ async function copyToPostgres(terminal: Terminal, from: string, url: string, opt
   };
   await printCopy(terminal, target, report, bytes, options);
   warnOfStale(terminal, staleProjections);
-  if (needsAvro(summary))
-    terminal.warn('memoir: its rows are in Avro: pass `codec: avro` from memoir/avro to postgresLog');
+  if (needsAvro(summary)) terminal.warn(`memoir: ${IN_AVRO} postgresLog`);
+}
+
+/** Creates one of many stores. It appears whole or not at all, so an interruption may simply end the process. */
+async function restoreStore(
+  terminal: Terminal,
+  from: string,
+  to: string,
+  store: string,
+  options: Options,
+): Promise<void> {
+  const moment = momentOf(options);
+  if (isPostgresUrl(from)) throw new Failure(EXIT.usage, 'the backup of a store must be a folder');
+  if (!(await isBeingReplaced(from))) await folderAt(from).inspect();
+  const catalog = await openCatalog(await locateStores(to, options));
+  const { staleProjections } = await catalog.copies.import(store, from, moment).finally(() => catalog.close());
+  const target = await locate(to, options);
+  const { floor, head, bytes: ofFolder }: Contents = await target.inspect();
+  const bytes = target instanceof PostgresLog ? await target.existing.size() : ofFolder!;
+  const report = { store, floor, head, bytes, staleProjections };
+  await printCopy(terminal, target, report, bytes, options);
+  warnOfStale(terminal, staleProjections);
+  if (target instanceof PostgresLog && needsAvro(await target.inspect()))
+    terminal.warn(`memoir: ${IN_AVRO} postgresLogs`);
 }
 
 function warnOfStale(terminal: Terminal, projections: readonly string[]): void {

@@ -12,6 +12,7 @@ import type { WritingStore } from '../data/stored-log.js';
 import { rangeText } from '../output/log-facts.js';
 import type { Terminal } from '../output/terminal.js';
 import { PostgresLog } from '../postgres/postgres-log.js';
+import { claimStore } from '../stores/claim-store.js';
 
 interface Options extends DataOptions {
   readonly keep: number;
@@ -27,6 +28,7 @@ export async function runCompact(
   data: string,
   { keep, definitions, json = false, ...options }: Options,
 ): Promise<void> {
+  await using _claim = await claimStore(data, options);
   const stored = await locate(data, options);
   const before = await sizeOf(stored);
   if (stored instanceof PostgresLog) {

@@ -18,6 +18,7 @@ import { writeInBatches, type OnConflict } from '../import/row-writer.js';
 import { inputOf, type TableInput } from '../import/standard-schema.js';
 import { parseSchema, type TableSchema } from '../data/schema.js';
 import type { Terminal } from '../output/terminal.js';
+import { claimStore } from '../stores/claim-store.js';
 
 interface Options extends ReadingOptions, DataOptions {
   readonly definitions: string;
@@ -39,8 +40,9 @@ export async function runImport(
   const { library, definitions } = program;
   const input = inputOf(library, tableOf(library, definitions, name, options.definitions), definitions.tables[name]);
   const { table } = input;
+  await using _claim = options.dryRun === true ? undefined : await claimStore(data, options);
   const stored = await locate(data, options);
-  const hasLog = await checkLog(stored, options.create === true);
+  const hasLog = await checkLog(stored, options.create === true || options.store !== undefined);
   const file = await openInput(path, options.encoding, terminal.input);
   const { rows, refusals } = await readRows(terminal, file, input, options);
   const { dryRun = false, skipRefused = false, json = false, onConflict } = options;

@@ -7,6 +7,7 @@ import { locate, type DataOptions } from '../data/locate.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { lockPostgres } from '../postgres/lock.js';
 import { PostgresLog } from '../postgres/postgres-log.js';
+import { claimStore } from '../stores/claim-store.js';
 
 interface Options extends DataOptions {
   readonly takeOver?: boolean;
@@ -21,6 +22,7 @@ export async function runLock(
   data: string,
   { takeOver = false, json = false, ...options }: Options,
 ): Promise<void> {
+  await using _claim = takeOver ? await claimStore(data, options) : undefined;
   const stored = await locate(data, options);
   if (stored instanceof PostgresLog) return lockPostgres(terminal, stored, { takeOver, json });
   const { dir } = stored;

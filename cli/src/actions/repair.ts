@@ -9,12 +9,14 @@ import { ReadProgress } from '../output/read-progress.js';
 import type { Terminal } from '../output/terminal.js';
 import { repairPostgres } from '../postgres/damage.js';
 import { PostgresLog } from '../postgres/postgres-log.js';
+import { claimStore } from '../stores/claim-store.js';
 
 export async function runRepair(
   terminal: Terminal,
   data: string,
   { json = false, ...options }: DataOptions & { readonly json?: boolean },
 ): Promise<void> {
+  await using _claim = await claimStore(data, options);
   const stored = await locate(data, options);
   if (stored instanceof PostgresLog) return repairPostgres(terminal, stored, json);
   const { dir } = stored;

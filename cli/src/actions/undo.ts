@@ -6,6 +6,7 @@ import { locate, type DataOptions } from '../data/locate.js';
 import type { StoredLog } from '../data/stored-log.js';
 import type { Terminal } from '../output/terminal.js';
 import { printPreview } from '../output/undo-preview.js';
+import { claimStore } from '../stores/claim-store.js';
 
 interface Options extends DataOptions {
   readonly definitions?: string;
@@ -23,6 +24,7 @@ const META = { actor: 'memoir undo' };
 export async function runUndo(terminal: Terminal, data: string, offset: number, options: Options): Promise<void> {
   const { definitions, json = false, actor, to } = options;
   const request = requestOf(offset, options);
+  await using _claim = await claimStore(data, options);
   const stored = await locate(data, options);
   await stored.inspect();
   const { preview, ...undone } = await send(stored, request, definitions).catch(explainRefusal);

@@ -4,7 +4,7 @@ import type { MemoirError } from 'memoir';
 import { fileLog, type BackupUpdate } from 'memoir/log/file';
 
 import { hasDataFiles, isBeingReplaced, type Folder } from '../data/folder.js';
-import { folderAt, locate, type DataOptions } from '../data/locate.js';
+import { targetFolderAt, locate, type DataOptions } from '../data/locate.js';
 import { EXIT, Failure, isMemoirError } from '../failure.js';
 import { rangeText } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
@@ -21,7 +21,7 @@ export interface UpdateOptions extends DataOptions {
 
 export async function runUpdate(terminal: Terminal, from: string, to: string, options: UpdateOptions): Promise<void> {
   if (isPostgresUrl(to)) throw new Failure(EXIT.usage, 'only a backup in a folder can be updated');
-  const { dir } = folderAt(to);
+  const { dir } = targetFolderAt(to);
   const source = await locate(from, options);
   // Fails with a sentence that says what is missing.
   if (await lacksData(source)) await source.inspect();

@@ -1,23 +1,66 @@
+import { checkStoreName } from 'memoir/internal';
+
 import { EXIT, Failure } from '../failure.js';
+import { printable } from '../output/terminal.js';
 import { isPostgresUrl, resemblesAddress } from '../postgres/connection-url.js';
 import { PostgresLog, type PostgresLogOptions } from '../postgres/postgres-log.js';
+import { storesInPostgres } from '../stores/postgres-stores.js';
+import { isRoot, storeAt, storesInFolder } from '../stores/root-folder.js';
+import type { StoreSet } from '../stores/store-set.js';
 import { Folder } from './folder.js';
 
 /** The options of all commands that say where the data are. */
-export type DataOptions = PostgresLogOptions;
+export interface DataOptions extends PostgresLogOptions {
+  readonly store?: string;
+}
 
-/** The log that the argument `data` stands for. It need not exist. */
+/** The log that the argument `data` stands for. It need not exist, but a store must. */
 export async function locate(data: string, options: DataOptions): Promise<Folder | PostgresLog> {
+  if (options.store !== undefined) {
+    const stores = await locateStores(data, options);
+    const found = await stores.find(options.store);
+    if (found === undefined) throw missingStore(stores, options.store);
+    return found;
+  }
   if (isPostgresUrl(data)) return PostgresLog.find(data, options);
   const folder = folderAt(data);
+  checkFolderOptions(options);
+  return folder;
+}
+
+export async function locateStores(data: string, options: DataOptions): Promise<StoreSet> {
+  if (options.store !== undefined) checkStoreName(options.store);
+  if (isPostgresUrl(data)) return storesInPostgres(data, options);
+  checkPath(data);
+  checkFolderOptions(options);
+  return storesInFolder(data);
+}
+
+export function missingStore({ label }: StoreSet, name: string): Failure {
+  return new Failure(EXIT.unreadable, printable(`${label} has no store ${name}: "memoir stores" lists them`));
+}
+
+export function folderAt(path: string): Folder {
+  checkPath(path);
+  if (!isRoot(path)) return new Folder(path);
+  throw new Failure(EXIT.usage, `${path} has many stores: --store must say which. "memoir stores" lists them`);
+}
+
+/** A folder to copy a log to. Among many stores, the copy would be one that never wakes up. */
+export function targetFolderAt(path: string): Folder {
+  if (storeAt(path) === undefined) return folderAt(path);
+  throw new Failure(EXIT.usage, `${path} would be one of many stores: restore to their root folder, with --store`);
+}
+
+function checkFolderOptions(options: DataOptions): void {
   const misplaced = (['log', 'schema', 'control'] as const).find((name) => options[name] !== undefined);
-  if (misplaced === undefined) return folder;
+  if (misplaced === undefined) return;
   throw new Failure(EXIT.usage, `--${misplaced} needs a URL that begins with postgres:// in the place of the folder`);
 }
 
 /** Refuses a mistyped URL, which would otherwise become the name of a folder. */
-export function folderAt(path: string): Folder {
-  if (!resemblesAddress(path)) return new Folder(path);
+function checkPath(path: string): void {
+  if (!resemblesAddress(path)) return;
   throw new Failure(
     EXIT.usage,
     'give a folder, or a URL such as postgres://user@host/database: other addresses are not supported. ' +

@@ -18,6 +18,9 @@ export interface PostgresLogOptions {
 /** An error names at most this many logs. */
 const LOGS_SHOWN = 50;
 
+/** The end of the name of a log that `postgresLogs` has created. */
+const STORE_ID = /\/[\da-f]{32}$/;
+
 /** So long that a command never takes a log from a program, and a program that starts takes it from the command. */
 const TAKEOVER_MS = 2 ** 30;
 
@@ -29,13 +32,16 @@ export class PostgresLog implements StoredLog {
   readonly #maintenance: LogMaintenance;
   readonly #found: FoundLogs;
   readonly #controlDir: string | undefined;
+  readonly #isOneOfMany: boolean;
   #exists: boolean;
   #socketCheck: Promise<void> | undefined;
 
-  private constructor(maintenance: LogMaintenance, found: FoundLogs, controlDir: string | undefined) {
+  /** @param store its name, if it is one of many stores */
+  constructor(maintenance: LogMaintenance, found: FoundLogs, controlDir: string | undefined, store?: string) {
     const { connectionString, schema, name } = maintenance.address;
     this.place = { database: publicUrl(connectionString), schema, log: name };
-    this.label = printable(`log ${name} in ${this.place.database}`);
+    this.label = printable(`${store === undefined ? 'log' : 'store'} ${store ?? name} in ${this.place.database}`);
+    this.#isOneOfMany = store !== undefined;
     this.#controlDir = controlDir;
     this.#maintenance = maintenance;
     this.#found = found;
@@ -47,6 +53,15 @@ export class PostgresLog implements StoredLog {
     const { findLogs, LogMaintenance } = await needingPg(import('memoir/internal/postgres'));
     const found = await findLogs(url);
     const { log: name, schema = found.defaultSchema, control } = options;
+    const fleets = await fleetsIn(url, found, schema);
+    const isOfStores = (log: string): boolean => fleets.includes(log.replace(STORE_ID, ''));
+    const plainLogs = found.logs.filter((log) => !STORE_ID.test(log.name) || !isOfStores(log.name));
+    if (name === undefined ? fleets.length > 0 : isOfStores(name) && !plainLogs.some((log) => log.name === name)) {
+      const others =
+        plainLogs.length === 0 ? '' : `. Or pass --log. ${logsText({ ...found, logs: plainLogs }, schema)}`;
+      const message = `${database} has many stores: --store must say which. "memoir stores" lists them${others}`;
+      throw new Failure(EXIT.usage, printable(message));
+    }
     if (name === undefined || schema === undefined) {
       const missing = name === undefined ? '--log' : '--schema';
       throw new Failure(
@@ -60,6 +75,7 @@ export class PostgresLog implements StoredLog {
   /** Fails with the names of the other logs if this one does not exist. */
   get existing(): LogMaintenance {
     if (this.#exists) return this.#maintenance;
+    if (this.#isOneOfMany) throw new Failure(EXIT.unreadable, `${this.label} has no batches yet`);
     const message = `found no ${this.label}, schema ${this.place.schema}. ${logsText(this.#found, this.place.schema)}`;
     throw new Failure(EXIT.unreadable, printable(message));
   }
@@ -105,9 +121,10 @@ export class PostgresLog implements StoredLog {
     if (this.#exists) await this.#checkTimeline();
     const writer = this.#exists ? await this.existing.writer() : undefined;
     if (writer?.writers === 'one') throw this.#lockedError(writerText(writer));
-    if (writer?.writers === 'many') await this.#checkSameRelease(program);
+    const writers = this.#isOneOfMany ? 'many' : (writer?.writers ?? 'one');
+    if (writers === 'many' && this.#exists) await this.#checkSameRelease(program);
     const plan = await this.#plan(library, {
-      writers: writer?.writers ?? 'one',
+      writers,
       takeoverMs: TAKEOVER_MS,
       snapshotEvery: { batches: Number.MAX_SAFE_INTEGER },
       // A program without that codec could not read the new batches.
@@ -182,6 +199,13 @@ export function writerText(writer: SharedLogWriter | undefined): string {
   return printable(`process ${writer.process}${writer.address === undefined ? '' : ` at ${writer.address}`}`);
 }
 
+/** The names of `postgresLogs` in a schema. A role for plain logs may not be able to read them. */
+async function fleetsIn(url: string, { logs }: FoundLogs, schema: string | undefined): Promise<readonly string[]> {
+  if (!logs.some(({ name }) => STORE_ID.test(name))) return [];
+  const { readCatalog } = await import('memoir/internal/postgres');
+  return (await readCatalog(url, schema))?.fleets().catch(() => []) ?? [];
+}
+
 async function askSocket(dir: string, request: ControlRequest): Promise<ControlAnswer> {
   const answer = await askProgram(dir, request);
   if (answer !== undefined) return answer;
@@ -200,7 +224,7 @@ function logsText({ logs, forbidden }: FoundLogs, chosenSchema: string | undefin
 }
 
 /** `pg` is an optional peer of memoir. */
-async function needingPg<A>(loading: Promise<A>): Promise<A> {
+export async function needingPg<A>(loading: Promise<A>): Promise<A> {
   try {
     return await loading;
   } catch (error) {

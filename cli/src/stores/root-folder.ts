@@ -1,0 +1,42 @@
+import { existsSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+
+import { fromFileName, toFileName } from 'memoir/internal';
+
+import { Folder } from '../data/folder.js';
+import { EXIT, Failure } from '../failure.js';
+import type { StoreSet } from './store-set.js';
+
+/** Whether `fileLogs` keeps stores here: see "Many stores" in docs/format.md. The slash asks for a folder. */
+export function isRoot(dir: string): boolean {
+  return ['stores/', 'lock/'].every((part) => existsSync(join(dir, part)));
+}
+
+/** The store whose own folder this is, if any. */
+export function storeAt(dir: string): { readonly root: string; readonly name: string } | undefined {
+  const path = resolve(dir);
+  const root = dirname(dirname(path));
+  if (basename(dirname(path)) !== 'stores' || !isRoot(root)) return undefined;
+  return { root, name: fromFileName(basename(path)) ?? basename(path) };
+}
+
+export function storesInFolder(root: string): StoreSet {
+  if (!isRoot(root))
+    throw new Failure(EXIT.unreadable, `${root} has no stores: give the folder that the program passes to fileLogs`);
+  const pathOf = (part: string, name: string): string => join(root, part, toFileName(name));
+  const isDeleted = (name: string): boolean => existsSync(pathOf('deleted', name));
+  return {
+    label: root,
+    async names() {
+      const names = (await readdir(join(root, 'stores'))).flatMap((file) => fromFileName(file) ?? []);
+      const asBytes = names.filter((name) => !isDeleted(name)).map((name) => Buffer.from(name));
+      return asBytes.sort((a, b) => a.compare(b)).map(String);
+    },
+    find(name) {
+      const dir = pathOf('stores', name);
+      return Promise.resolve(existsSync(dir) && !isDeleted(name) ? new Folder(dir) : undefined);
+    },
+    toWrite: async () => (await import('memoir/stores')).fileLogs({ dir: root }),
+  };
+}

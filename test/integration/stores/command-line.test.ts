@@ -1,0 +1,110 @@
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { fileLogs, openStores, type StoreLogs } from 'memoir/stores';
+import { postgresLogs } from 'memoir/stores/postgres';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { memoir, root, scratch, valuesIn } from '../../../cli/test/support/memoir.js';
+import { PostgresServer } from '../../support/databases/postgres-server.js';
+import { tables } from '../../../cli/test/support/team-store.js';
+import { until } from '../../support/stores/teams.js';
+
+let server: PostgresServer;
+beforeAll(async () => {
+  server = await PostgresServer.start();
+}, 60_000);
+afterAll(() => server.stop());
+
+const NAME = '../Acme \u202e';
+const DEFINITIONS = ['--definitions', join(root, 'cli/test/support/team-store.ts')];
+const DONE = { code: 0, err: '' };
+
+async function filled(logs: StoreLogs, data: readonly string[]) {
+  const open = () => openStores({ tables, logs });
+  await using teams = await open();
+  for (const name of [NAME, 'new']) await teams.create(name);
+  await teams.use(NAME, (store) => store.transact((tx) => tx.invites.insert({ id: 'i1', until: 8e15 })));
+  const head = String(await teams.use(NAME, (store) => store.head));
+  const file = join(scratch(), 'invites.csv');
+  writeFileSync(file, 'id,until\ni2,8000000000000000\n');
+  const run = (store: string, ...[command, ...args]: string[]) => memoir(command!, ...data, ...args, '--store', store);
+  return { open, data, head, run, rows: ['invites', file, ...DEFINITIONS] };
+}
+
+const inFolders = (dir = scratch()) => filled(fileLogs({ dir }), [dir]);
+const inPostgres = (name = randomUUID()) =>
+  filled(postgresLogs({ connectionString: server.url, name }), [server.url, '--log', name]);
+
+describe.each([
+  ['folders', inFolders],
+  ['PostgreSQL', inPostgres],
+])('the command line on stores in %s', (_, setUp) => {
+  it('lists and reads them while their program runs', async () => {
+    const { open, data, run } = await setUp();
+    await using _teams = await open();
+    expect((await memoir('stores', ...data)).out).toBe('../Acme \\u202e\nnew\n');
+    expect(valuesIn(await memoir('stores', ...data, '--json'))).toEqual([{ name: NAME }, { name: 'new' }]);
+    expect(valuesIn(await run(NAME, 'rows', 'invites', '--json'))).toMatchObject([{ id: 'i1' }]);
+    const commands = ['info', 'log', 'verify', 'lock', 'diff 0', 'history invites i1', 'export invites'];
+    for (const args of [
+      ...commands.map((line) => line.split(' ')),
+      ['plan', ...DEFINITIONS],
+      ['backup', join(scratch(), 'b'), '--update'],
+    ]) {
+      const ended = await run(NAME, ...args);
+      expect(ended).toMatchObject(DONE);
+      expect(ended.out).not.toContain('\u202e');
+    }
+  });
+
+  it('makes a store due by each command that writes', async () => {
+    const { open, data, head, run, rows } = await setUp();
+    const backup = join(scratch(), 'backup');
+    expect(await run(NAME, 'backup', backup)).toMatchObject(DONE);
+    for (const write of [
+      () => run('new', 'import', ...rows),
+      () => run(NAME, 'undo', head, ...DEFINITIONS),
+      () => run(NAME, 'repair'),
+      () => run(NAME, 'compact', '--keep', '1', ...DEFINITIONS),
+      () => memoir('restore', backup, ...data, '--store', 'copy'),
+    ]) {
+      expect(await write()).toMatchObject(DONE);
+      await using teams = await open();
+      await until(() => expect(teams.stats().woken).toBe(1));
+    }
+    expect(valuesIn(await run('copy', 'rows', 'invites', '--json'))).toMatchObject([{ id: 'i1' }]);
+    expect((await memoir('restore', backup, ...data, '--store', 'copy')).err).toContain('exists');
+  });
+
+  it('creates no store by a typo, and no log without --store', async () => {
+    const { data, run, rows } = await setUp();
+    expect((await run('typo', 'import', ...rows, '--create')).err).toContain('has no store typo');
+    expect((await run('', 'info')).code).toBe(2);
+    const backup = join(scratch(), 'backup');
+    await run(NAME, 'backup', backup);
+    for (const args of [
+      ['info', data[0]!],
+      ['import', ...data, ...rows, '--create'],
+      ['restore', backup, ...data],
+    ])
+      expect((await memoir(...args)).err).toContain('--store must say which');
+    expect(valuesIn(await memoir('stores', ...data, '--json'))).toHaveLength(2);
+  });
+});
+
+it('writes to no folder of a running program, however it is named', async () => {
+  const { open, data, run, rows } = await inFolders();
+  await using _teams = await open();
+  expect((await run(NAME, 'import', ...rows)).code).toBe(5);
+  expect((await memoir('import', join(data[0]!, 'stores/new'), ...rows, '--create')).code).toBe(5);
+});
+
+it('writes to a store in PostgreSQL that a program has open', async () => {
+  const { open, run, rows } = await inPostgres();
+  await using teams = await open();
+  using held = await teams.hold(NAME);
+  expect(await run(NAME, 'import', ...rows)).toMatchObject(DONE);
+  await until(() => expect(held.store.now().invites.size).toBe(2));
+});
