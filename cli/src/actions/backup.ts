@@ -100,7 +100,8 @@ async function restoreStore(
   if (isPostgresUrl(from)) throw new Failure(EXIT.usage, 'the backup of a store must be a folder');
   if (!(await isBeingReplaced(from))) await folderAt(from).inspect();
   const catalog = await openCatalog(await locateStores(to, options));
-  const { staleProjections } = await catalog.copies.import(store, from, moment).finally(() => catalog.close());
+  await using _closing = { [Symbol.asyncDispose]: () => catalog.close() };
+  const { staleProjections } = await catalog.copies.import(store, from, moment);
   const target = await locate(to, options);
   const { floor, head, bytes: ofFolder }: Contents = await target.inspect();
   const bytes = target instanceof PostgresLog ? await target.existing.size() : ofFolder!;

@@ -27,7 +27,11 @@ export async function claimStore(data: string, options: DataOptions): Promise<As
       async [Symbol.asyncDispose]() {
         ended.abort();
         await renewing;
-        await claim.release(0).finally(() => catalog.close());
+        try {
+          await claim.release(0);
+        } finally {
+          await catalog.close();
+        }
       },
     };
   } catch (error) {
