@@ -18,6 +18,7 @@ import { indexes } from './features/indexes.js';
 import { limits } from './features/limits.js';
 import { liveDeltas } from './features/live-deltas.js';
 import { liveQueries } from './features/live-queries.js';
+import { manyStores } from './features/many-stores.js';
 import { merges } from './features/merges.js';
 import { migrations } from './features/migrations.js';
 import { mirrors } from './features/mirrors.js';
@@ -75,6 +76,7 @@ export const features = [
   migrations,
   standardSchemas,
   reopening,
+  manyStores,
   restore,
   compaction,
   retention,

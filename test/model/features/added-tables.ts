@@ -28,7 +28,7 @@ export const addedTables = feature({
         'add a table': step({
           run() {
             if (isAdded) return;
-            isAdded = true;
+            isAdded = world.isAltered = true;
             world.redefinedAt = world.model.head;
             const notes = world.defineTables()['notes']!;
             for (const store of world.stores) store.addTable('notes', notes);

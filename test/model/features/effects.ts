@@ -19,12 +19,14 @@ export const effects = feature({
   start(world, tookEffect) {
     const { model } = world;
     let [receiver, answer, erasures] = ['up' as Receiver, signal(), 0];
+    let hasFailed = false;
     const delivered = new Set<unknown>();
     const unchecked: { readonly data: Row; readonly erasures: number }[] = [];
 
     async function send({ data }: { data: Row }): Promise<void> {
       const copy = world.share(data, 'copy');
       if (receiver === 'up') return void unchecked.push({ data: copy, erasures });
+      hasFailed = true;
       if (receiver === 'slow') await answer.promise;
       throw new Error(FAILED + String(copy['text']));
     }
@@ -56,6 +58,11 @@ export const effects = feature({
         delivered.add(one.data['no']);
         tookEffect();
       }
+    }
+
+    function checkAllDelivered(): void {
+      const lost = model.events().filter(({ data }) => !delivered.has(data['no']));
+      expectTrue('an event is never delivered', lost.length === 0, lost);
     }
 
     function checkParked(): void {
@@ -93,8 +100,11 @@ export const effects = feature({
         await setReceiver('up');
         await until('all events are delivered', () => world.writer.effects.due().length === 0);
         await world.check();
-        const lost = model.events().filter(({ data }) => !delivered.has(data['no']));
-        expectTrue('an event is never delivered', lost.length === 0, lost);
+        checkAllDelivered();
+      },
+      onSlept() {
+        checkDeliveries();
+        if (!hasFailed) checkAllDelivered();
       },
       onErased: () => void erasures++,
       onOpened: resume,

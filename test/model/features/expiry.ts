@@ -15,6 +15,7 @@ export const expiry = feature({
   settings: (random) => ({ expiry: random.pick(['transactions', 'timer']) }),
   start(world, tookEffect, settings) {
     world.model.expiring.add('sessions');
+    world.model.expiresByTimer = settings.expiry === 'timer';
     const pass = (minutes: number): void => void (world.time += minutes * MINUTE);
     const hasDueRows = (): boolean =>
       difference(world.model.last.state, world.model.begin(world.time).state).some(
@@ -37,6 +38,8 @@ export const expiry = feature({
             pass(minutes);
             world.timers.fire();
             await nextTurn();
+            // Here, the alarm of timers has gone off, too. This waits for their batches.
+            if (world.kind === 'one of many' && world.features.has('timers')) await world.writer.fireTimers();
             if (settings.expiry !== 'timer' || world.kind === 'state machine') return;
             await until('the timer deletes expired rows', () => !hasDueRows());
             await world.settle();

@@ -47,12 +47,14 @@ export const indexes = feature({
       }
       if (isRefused) return;
       defined.add(name);
+      world.isAltered = true;
       world.redefinitions++;
       if (index.unique === true) world.constrainedAt = model.head;
     }
 
     function drop(name: string, { table, field, unique }: Index): void {
       if (unique === true) world.redefinedAt = model.head;
+      world.isAltered = true;
       const mayBeNeeded = ['byPrice', 'byPerson'].includes(name) || model.links.some((link) => link.field === field);
       const outcomes = world.stores.map((store) => attempt(() => void store.dropIndex(table, name)));
       if (outcomes.every(({ code }) => code === undefined)) return void defined.delete(name);

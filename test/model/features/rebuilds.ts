@@ -42,6 +42,7 @@ export const rebuilds = feature({
               );
             [version, since] = [version + 1, outcome.value.offset];
             world.redefinitions++;
+            world.isAltered = true;
             tookEffect();
           },
         }),

@@ -10,7 +10,7 @@ import { MINUTE, START } from '../harness/world.js';
 
 const LOCKS = ['l1', 'l2', 'l3'];
 
-const dueLocks = ({ state, at }: Draft) =>
+export const dueLocks = ({ state, at }: Draft) =>
   sortBy(rowsOf(state, 'locks'), 'until', 'id').filter(({ until }) => Number(until) <= at);
 
 const ownerOf = ({ state }: Draft, lock: unknown) => rowsOf(state, 'owners').filter((row) => row['lock'] === lock);

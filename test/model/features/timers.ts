@@ -1,5 +1,5 @@
 import { getTimer, listTimers, MemoirError, retryTimer, schedule, unschedule } from '../../../src/entries/index.js';
-import { expectMatch } from '../harness/match.js';
+import { expectMatch, expectTrue } from '../harness/match.js';
 import { feature } from '../harness/feature.js';
 import { sortBy, type Draft, type ModelTimer, type ModelTimers } from '../harness/model.js';
 import { statement, step } from '../harness/part.js';
@@ -28,6 +28,10 @@ export const timers = feature({
     const { model, transactions } = world;
     let drawn = 0;
     let order = 0;
+    /** A closed store does not wake up for manual timers. */
+    const isAutomatic = world.kind === 'one of many';
+
+    const dueAt = (now: number) => inOrder(model.last.timers).filter(({ at, isParked }) => at <= now && !isParked);
 
     function expectFired(timer: ModelTimer, offset: number, now: number): void {
       const { key, at, data, stream } = timer;
@@ -48,28 +52,37 @@ export const timers = feature({
       model.append(draft.toEntry({ found: model.last.state, state: model.last.state }));
     }
 
+    function expectDone(timer: ModelTimer, offset: number, now: number): void {
+      (timer.repeat === 'unknown' ? expectParked : expectFired)(timer, offset, now);
+      tookEffect();
+    }
+
     async function fire(minutes: number): Promise<void> {
       world.time += minutes * MINUTE;
       const now = world.kind === 'state machine' ? Math.max(world.time, model.last.at) : world.time;
-      const due = inOrder(model.last.timers).filter(({ at, isParked }) => at <= now && !isParked);
+      const due = dueAt(now);
       await world.deployment.fireTimers();
       await world.catchUp();
       const batches = [...transactions.appended.values()].filter(
         ({ offset, meta }) => offset > model.head && ('timer' in meta || 'parkedTimer' in meta),
       );
       expectMatch('the number of timers that were due', batches.length, due.length);
-      for (const [i, timer] of due.entries()) {
-        (timer.repeat === 'unknown' ? expectParked : expectFired)(timer, batches[i]!.offset, now);
-        tookEffect();
-      }
+      for (const [i, timer] of due.entries()) expectDone(timer, batches[i]!.offset, now);
     }
 
     return {
       options: () => ({
         events: eventTypes,
         repeats: { soon: (after: Date) => after.getTime() + MINUTE },
-        ...(world.kind !== 'state machine' && { timers: 'manual' }),
+        ...(world.kind !== 'state machine' && (isAutomatic ? { clockJumpMax: Infinity } : { timers: 'manual' })),
       }),
+      adopt({ offset, meta }) {
+        if (!isAutomatic || !('timer' in meta || 'parkedTimer' in meta)) return false;
+        const [timer] = dueAt(world.time);
+        expectTrue('a timer fires that is not due', timer !== undefined, meta);
+        expectDone(timer, offset, world.time);
+        return true;
+      },
       statements: {
         schedule: statement({
           weight: 3,

@@ -11,6 +11,7 @@ import type { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { expectMatch } from './match.js';
 import { Refusal } from './outcome.js';
 import type { Committed, Store, Tables, Tx } from './store-types.js';
+import type { Tenants } from './tenants.js';
 
 /** What the stores of a program are opened with. */
 export interface Site {
@@ -21,6 +22,7 @@ export interface Site {
   /** An empty folder, the same in all calls. */
   dir(): string;
   readonly medium: BlockMedium;
+  readonly tenants: Tenants;
 }
 
 export interface Deployment {
@@ -163,6 +165,7 @@ export const kinds = {
   memory: inMemory,
   file: async (site) => deploymentOf(await openFolder(site, site.options())),
   sync: async (site) => deploymentOf(await openFolder(site, { ...site.options(), sync: true })),
+  'one of many': async ({ tenants }) => ({ ...deploymentOf(await tenants.hold()), close: () => tenants.release() }),
   'read-only': withReader,
   shared: sharedBy('one'),
   'many writers': sharedBy('many'),
@@ -173,11 +176,11 @@ export const kinds = {
 export type KindName = keyof typeof kinds;
 
 export const ALL_KINDS = Object.keys(kinds) as readonly KindName[];
-export const IN_FILES: readonly KindName[] = ['file', 'sync', 'read-only'];
+export const IN_FILES: readonly KindName[] = ['file', 'sync', 'one of many', 'read-only'];
 export const SHARED: readonly KindName[] = ['shared', 'many writers'];
 export const ON_A_LOG: readonly KindName[] = [...IN_FILES, ...SHARED];
 /** Kinds that have `transact` and all that goes with it, in place of commands. */
 export const WRITABLE: readonly KindName[] = ['memory', 'replica', ...ON_A_LOG];
 export const ERASABLE: readonly KindName[] = ['memory', 'replica', ...IN_FILES];
 /** Kinds with a single store, whose definitions no other one has to follow. */
-export const ALONE: readonly KindName[] = ['memory', 'file', 'sync'];
+export const ALONE: readonly KindName[] = ['memory', 'file', 'sync', 'one of many'];

@@ -104,6 +104,8 @@ export class Model {
   links: readonly Link[] = [];
   /** The tables whose rows expire at `until`. */
   readonly expiring = new Set<string>();
+  /** Whether rows also expire without a transaction. */
+  expiresByTimer = true;
 
   constructor(readonly rules: readonly Rules[]) {}
 

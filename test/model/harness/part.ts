@@ -2,7 +2,7 @@ import type { Codec, ErasureReceipt, Schema } from '../../../src/entries/index.j
 import type { TestRandom } from '../../support/random/test-random.js';
 import type { KindName } from './kinds.js';
 import type { Rules } from './model.js';
-import type { Db, Row, Tables, Tx } from './store-types.js';
+import type { Batch, Db, Row, Tables, Tx } from './store-types.js';
 
 /** A table before it is defined. Its primary key is `id`. */
 export interface TablePlan {
@@ -43,6 +43,10 @@ export interface Part extends Rules {
   onOpened?(): Promise<void> | void;
   onClosing?(): void;
   onClosed?(): Promise<void> | void;
+  /** The store has woken up without a caller, and has closed again. */
+  onSlept?(): void;
+  /** Returns true after adding a batch to the model that the store has appended by itself. */
+  adopt?(batch: Batch): boolean;
   onRestored?(): Promise<void> | void;
   /** Replaces in the model what the feature declares as personal. */
   eraseDeclared?(erasure: Erasure): void;

@@ -146,6 +146,7 @@ export class Transactions {
     while (model.head < offset) {
       const next = model.head + 1;
       const batch = this.appended.get(next) ?? attempt((): Batch => writer.batch(next)).value;
+      if (batch !== undefined && this.world.parts.some((part) => part.adopt?.(batch))) continue;
       const draft = model.begin(batch?.at ?? this.world.time);
       const { state } = batch !== undefined && this.ofTables(batch.changes).length > 0 ? draft : model.last;
       model.append(draft.toEntry({ found: state, state }));

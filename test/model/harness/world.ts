@@ -12,6 +12,7 @@ import { Model } from './model.js';
 import { attempt, until } from './outcome.js';
 import type { Part, Shared, TablePlan } from './part.js';
 import type { Store, Tables } from './store-types.js';
+import { Tenants } from './tenants.js';
 import { Timers } from './timers.js';
 import { Transactions } from './transactions.js';
 
@@ -29,12 +30,15 @@ export class World implements Site {
   readonly transactions: Transactions = new Transactions(this);
   readonly medium = new BlockMedium();
   readonly timers = new Timers();
+  readonly tenants: Tenants = new Tenants(this);
   time = START;
   deployment!: Deployment;
   /** The tables that the store was last opened with, or was given since. */
   tables: Tables = {};
   /** Counts the changes of definitions after which the store may refuse older snapshots. */
   redefinitions = 0;
+  /** Whether the definitions of the store have changed since it was opened. */
+  isAltered = false;
   /** Conversions of rows that the store applies to data of older releases, in order. */
   readonly migrations: Parameters<Model['rewriteRows']>[0][] = [];
   /** Before this offset, the tables of projections may be refused with `ProjectionStale`. */
@@ -85,6 +89,7 @@ export class World implements Site {
   }
 
   dir(): string {
+    if (this.kind === 'one of many') return this.tenants.dir;
     return (this.#dir ??= this.newDir());
   }
 
@@ -133,6 +138,7 @@ export class World implements Site {
   async open(snapshot?: Uint8Array): Promise<void> {
     this.deployment = await kinds[this.kind](this, snapshot);
     this.#isOpen = true;
+    this.isAltered = false;
     this.share(this.#passed.splice(0), 'argument');
     await this.catchUp();
     this.transactions.watch();
@@ -143,8 +149,9 @@ export class World implements Site {
    * Closes the stores and opens new ones. Kinds without a log start from a snapshot.
    *
    * @param redefine changes the definitions in between
+   * @param meanwhile runs while they are closed
    */
-  async reopen(redefine?: () => void): Promise<void> {
+  async reopen(redefine?: () => void, meanwhile?: () => Promise<void>): Promise<void> {
     const hasLog = this.is(ON_A_LOG);
     if (!hasLog) await this.settle();
     const snapshot = hasLog ? undefined : await this.deployment.snapshot();
@@ -154,6 +161,7 @@ export class World implements Site {
     if (!hasLog) this.model.keptFrom = this.model.head + 1;
     for (const part of this.parts) await part.onClosed?.();
     redefine?.();
+    await meanwhile?.();
     await this.open(snapshot);
     if (redefine === undefined) return;
     this.redefinitions++;
@@ -202,6 +210,7 @@ export class World implements Site {
   async dispose(): Promise<void> {
     try {
       await this.#close();
+      await this.tenants.stop();
     } finally {
       this.timers.dispose();
       for (const dir of this.#dirs) rmSync(dir, { recursive: true, force: true });
