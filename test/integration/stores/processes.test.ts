@@ -194,7 +194,7 @@ it(`loses, repeats and mixes up nothing while processes on PostgreSQL fail (seed
   expect(printed('error', started).filter((line) => !line.includes('cannot be forwarded'))).toEqual([]);
 }, 180_000);
 
-it('goes on with the timers and effects of stores in folders that were open when their process was killed', async () => {
+it('goes on with timers and effects of stores in folders that were open when their process was killed', async () => {
   const first = processes.start('folders', 'hold');
   const url = await first.opened();
   await sendOnce(url, 'effect', 'remind', { id: 'effect', ms: 0 });
