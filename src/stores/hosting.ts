@@ -26,7 +26,7 @@ export interface ReachOptions {
 /** What the server, metrics and tools need of many stores. */
 export interface Hosting {
   /**
-   * Holds a store, or says where to forward its requests. The address can be a second old. With `never`, or if the
+   * Holds a store, or says where to forward its requests. The address can be outdated. With `never`, or if the
    * owner has no address, the store opens here as a guest. During and after `close`, it names any other process.
    *
    * @throws (rejects) as `use`

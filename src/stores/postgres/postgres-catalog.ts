@@ -12,6 +12,8 @@ import { postgresCopies } from './store-copies.js';
 
 /** Renewals of the lease within `takeoverMs`. */
 const RENEWALS = 3;
+/** How long the owners of stores are cached, in ms. A takeover can be later by that much. */
+const OWNERS_MS = 400;
 
 export interface PostgresCatalogParts extends LeaseParts {
   readonly logNamed: (name: string) => LogPlan;
@@ -33,8 +35,9 @@ export class PostgresCatalog implements Catalog {
   readonly #parts: PostgresCatalogParts;
   readonly #sql: ReturnType<typeof catalogStatements>;
   readonly #lease: ProcessLease;
-  /** The owners that were looked up since the last poll, by store. */
+  /** The owners that were looked up since `#ownersSince`, by store. */
   readonly #owners = new Map<string, Elsewhere>();
+  #ownersSince = 0;
   #peers: readonly Peer[] = [];
   #nextPeer = 0;
 
@@ -71,6 +74,10 @@ export class PostgresCatalog implements Catalog {
   }
 
   async claim(name: string, forwarding: Forwarding): Promise<Claim | Elsewhere | undefined> {
+    if (platform.elapsed() - this.#ownersSince > OWNERS_MS) {
+      this.#owners.clear();
+      this.#ownersSince = platform.elapsed();
+    }
     if (forwarding !== 'never' && this.#owners.has(name)) return this.#owners.get(name);
     const withRoom = forwarding === 'anywhere' ? this.#choose(this.#peers.filter(({ hasRoom }) => hasRoom)) : undefined;
     // Most stores that are claimed have no owner.
@@ -112,7 +119,6 @@ export class PostgresCatalog implements Catalog {
 
   async poll(request: PollRequest): Promise<PollResult> {
     const { hasRoom, time, limit, guestIn } = request;
-    this.#owners.clear();
     this.#lease.hasRoom = hasRoom && limit > 0;
     await this.#lease.current();
     const leavesWork = !hasRoom && this.#peers.some((peer) => peer.hasRoom);
