@@ -37,7 +37,7 @@ export class StoreSlot {
   resident: ResidentStore | undefined;
   /** When the last caller has left, by `platform.elapsed`. Visits in the background do not count. */
   usedAt = -Infinity;
-  /** Whether all its callers were visits in the background. Undefined before the first caller. */
+  /** Whether it is open only for visits in the background, or for its due work. Undefined until it is needed. */
   isOnlyVisited: boolean | undefined;
   readonly #parts: SlotParts;
   readonly #steps = new SerialQueue();
@@ -87,6 +87,7 @@ export class StoreSlot {
       if (this.resident !== undefined || this.#ending !== undefined) return;
       const claim = await this.#parts.catalog.claimDue(this.name, time);
       if (claim === undefined) return;
+      this.isOnlyVisited ??= true;
       await this.#open(claim);
       this.#parts.counts.woken++;
     });

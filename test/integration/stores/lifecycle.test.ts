@@ -81,6 +81,14 @@ describe.each([
     expect([delivered, errors, await teams.use('expiry', (store) => store.head)]).toEqual([['timer t'], [], 3]);
   });
 
+  it('closes no store in use for one that wakes up', async () => {
+    const { add, remind, open, delivered } = await openTeams(newLogs(), { openMax: 1 });
+    await add('used', '1');
+    await remind('sleeping', 't', 3000);
+    await add('used', '2');
+    await until(() => expect([delivered, open()]).toEqual([['sleeping t'], ['used']]));
+  });
+
   it('stays open between the attempts of a delivery, and goes on after a restart', async () => {
     const logs = newLogs();
     let attempts = 0;
