@@ -8,6 +8,7 @@ export type ProblemReason =
   | 'LoginExpired'
   | 'UserChanged'
   | 'StoreChanged'
+  | 'ReleaseTooOld'
   | 'StoreNotFound'
   | 'StoreNameInvalid'
   | 'Forbidden'

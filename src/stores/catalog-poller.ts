@@ -7,7 +7,7 @@ import type { StoresSettings } from './stores-settings.js';
 
 /** The due stores that one poll asks for, and how many of them open at the same time. */
 const DUE_MAX = 500;
-const WAKING_MAX = 8;
+const WAKING_MAX = 16;
 
 /** Does the background work of many stores: renews their claims, wakes them up, and completes deletions. */
 export class CatalogPoller {
@@ -65,7 +65,11 @@ export class CatalogPoller {
 
   async #wakeDue(): Promise<void> {
     this.#waking++;
-    while (this.#mayWake && this.#due.length > 0) await this.#cache.slot(this.#due.shift()!).wake(this.#dueTime());
+    while (this.#mayWake && this.#due.length > 0) {
+      const name = this.#due.shift()!;
+      await this.#cache.slot(name).wake(this.#dueTime());
+      await this.#cache.waitForRoom(name);
+    }
     this.#waking--;
   }
 

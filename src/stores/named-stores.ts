@@ -28,6 +28,8 @@ export class NamedStores implements Stores<HostedStore> {
   /** Calls of the catalog that `close` waits for. */
   readonly #calls = new Set<Promise<unknown>>();
   #closed: Promise<void> | undefined;
+  /** True while `close` waits for the handlers of effects, which may still need stores. */
+  #isFinishing = false;
 
   constructor(catalog: Catalog, settings: StoresSettings) {
     const cache = new StoreCache(catalog, settings);
@@ -144,7 +146,9 @@ export class NamedStores implements Stores<HostedStore> {
 
   async #close(): Promise<void> {
     this.#poller.stopWaking();
-    await this.#catalog.withdraw().catch(this.#settings.report);
+    const finishing = this.#cache.finishEffects()?.then(() => (this.#isFinishing = false));
+    this.#isFinishing = finishing !== undefined;
+    await Promise.all([finishing, this.#catalog.withdraw().catch(this.#settings.report)]);
     await this.#cache.close();
     await Promise.allSettled(this.#calls);
     await this.#poller.close();
@@ -178,6 +182,6 @@ export class NamedStores implements Stores<HostedStore> {
   }
 
   #checkOpen(): void {
-    if (this.#closed !== undefined) throw new MemoirError('StoreClosed', 'the stores are closed');
+    if (this.#closed !== undefined && !this.#isFinishing) throw new MemoirError('StoreClosed', 'the stores are closed');
   }
 }

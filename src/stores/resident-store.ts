@@ -79,6 +79,13 @@ export class ResidentStore {
     return this.#isDueWithin(ms) || (this.claim.isOwner && this.#internals.effects?.hasWork === true);
   }
 
+  /** Begins no more deliveries, and waits for those that are running. Undefined if there are none. */
+  finishEffects(): Promise<void> | undefined {
+    const { effects } = this.#internals;
+    const finished = effects?.close();
+    return effects?.isDelivering === true ? finished : undefined;
+  }
+
   /**
    * Closes the store and releases its claim.
    *

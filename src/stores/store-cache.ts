@@ -3,7 +3,8 @@ import { getOrInsert } from '../platform/maps.js';
 import { platform } from '../platform/platform.js';
 import type { Catalog } from './catalog.js';
 import type { HostedStore } from './hosting.js';
-import { WAKE_AGAIN_MS } from './resident-store.js';
+import { OpeningLimit } from './opening-limit.js';
+import { WAKE_AGAIN_MS, type ResidentStore } from './resident-store.js';
 import { StoreSlot, type SlotParts } from './store-slot.js';
 import type { StoresSettings } from './stores-settings.js';
 import type { StoresStats } from './stores-types.js';
@@ -13,6 +14,9 @@ const GUEST_IDLE_MS = 2000;
 /** A process has room below this share of its limits. The rest is for the growth of its stores. */
 const ROOM_SHARE = 0.8;
 const LARGEST_COUNT = 10;
+/** How long background work in a full process waits for a busy store, and the time between two looks, in ms. */
+const BUSY_MS = 5000;
+const LOOK_MS = 5;
 
 /** The stores that are open in this process. Closes those that are idle, and makes room. */
 export class StoreCache {
@@ -28,6 +32,7 @@ export class StoreCache {
   readonly #counts = { opened: 0, woken: 0, failed: 0, evicted: 0 };
   readonly #oversized = new WeakSet<StoreSlot>();
   #bytes = 0;
+  #runsEffects = true;
   #onEmpty: (() => void) | undefined;
 
   constructor(catalog: Catalog, settings: StoresSettings) {
@@ -35,10 +40,11 @@ export class StoreCache {
     this.#slotParts = {
       catalog,
       settings,
+      limit: new OpeningLimit(),
       counts: this.#counts,
       // Not at once: a hold can be released within a transaction.
       onChange: (slot) => queueMicrotask(() => this.#changed(slot)),
-      onOpened: (store) => this.openedListeners.forEach((listener) => listener(store)),
+      onOpened: (resident) => this.#opened(resident),
       onClosing: (name, store) => this.#closing(name, store),
     };
   }
@@ -75,6 +81,21 @@ export class StoreCache {
       ...this.#counts,
       largest: sizes.sort((a, b) => b.memoryBytes - a.memoryBytes).slice(0, LARGEST_COUNT),
     };
+  }
+
+  /** Call after opening a store in the background. It stays open while its effects run, so many could pile up. */
+  async waitForRoom(name: string): Promise<void> {
+    const slot = this.#slots.get(name);
+    const takesScarceRoom = () => !this.hasRoom && slot?.isOnlyVisited === true && slot.resident?.isBusy === true;
+    const deadline = platform.elapsed() + BUSY_MS;
+    while (takesScarceRoom() && platform.elapsed() < deadline) await platform.wait(LOOK_MS);
+  }
+
+  /** Begins no more deliveries, and waits for those that are running. Undefined if there are none. */
+  finishEffects(): Promise<unknown> | undefined {
+    this.#runsEffects = false;
+    const running = this.openSlots.flatMap(({ resident }) => resident!.finishEffects() ?? []);
+    return running.length === 0 ? undefined : Promise.all(running);
   }
 
   /** Closes each store when its callers have left. No slot may be added any more. */
@@ -147,6 +168,11 @@ export class StoreCache {
       slot.close(true);
       if (!isFull()) return;
     }
+  }
+
+  #opened(resident: ResidentStore): void {
+    if (!this.#runsEffects) void resident.finishEffects();
+    for (const listener of this.openedListeners) listener(resident.store);
   }
 
   #closing(name: string, store: HostedStore): void {

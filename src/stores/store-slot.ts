@@ -11,6 +11,7 @@ import { platform } from '../platform/platform.js';
 import { SerialQueue } from '../platform/serial-queue.js';
 import type { Catalog, Claim, Elsewhere } from './catalog.js';
 import type { Hold, HostedStore, ReachOptions } from './hosting.js';
+import type { OpeningLimit } from './opening-limit.js';
 import { ResidentStore, WAKE_AGAIN_MS } from './resident-store.js';
 import { CallerHold } from './store-hold.js';
 import { beingDeletedError, notFoundError } from './store-names.js';
@@ -18,16 +19,17 @@ import type { StoresSettings } from './stores-settings.js';
 
 /** After a store has failed to open, callers get the same error for this time, in ms. */
 const FAILURE_MS = 1000;
-/** A store whose log was unavailable wakes up after this time, in ms. */
+/** A store whose failure may pass wakes up after this time, in ms. */
 const UNAVAILABLE_MS = 3000;
 
 export interface SlotParts {
   readonly catalog: Catalog;
   readonly settings: StoresSettings;
+  readonly limit: OpeningLimit;
   readonly counts: { opened: number; woken: number; failed: number };
   /** Called when a step has ended, and when the last caller has left. */
   readonly onChange: (slot: StoreSlot) => void;
-  readonly onOpened: (store: HostedStore) => void;
+  readonly onOpened: (resident: ResidentStore) => void;
   readonly onClosing: (name: string, store: HostedStore) => void;
 }
 
@@ -105,7 +107,7 @@ export class StoreSlot {
   close(isEvicted = false): void {
     if (this.#steps.size > 0) return;
     const resident = this.#detach();
-    if (resident !== undefined) void this.#inBackground(() => resident.close(isEvicted));
+    if (resident !== undefined) void this.#inBackground(() => this.#parts.limit.count(resident.close(isEvicted)));
   }
 
   /** Asks the callers to leave, and closes the store when they have. */
@@ -123,12 +125,16 @@ export class StoreSlot {
   }
 
   async #acquire(options: ReachOptions): Promise<ResidentStore | Elsewhere> {
-    const { catalog } = this.#parts;
     const ready = this.#ready(options);
     if (ready !== undefined) return ready;
     if (this.resident?.hasFailed === true) await this.#closeFailed();
     const failure = this.#recentFailure;
     if (failure !== undefined) throw failure.error;
+    return this.resident === undefined ? this.#parts.limit.open(() => this.#claim(options)) : this.#claim(options);
+  }
+
+  async #claim(options: ReachOptions): Promise<ResidentStore | Elsewhere> {
+    const { catalog } = this.#parts;
     const forwarding = this.resident !== undefined && options.forwarding === 'anywhere' ? 'owner' : options.forwarding;
     let claim = await catalog.claim(this.name, forwarding);
     if (claim === undefined && options.create) {
@@ -167,14 +173,12 @@ export class StoreSlot {
     try {
       this.resident = await ResidentStore.open(this.name, claim, settings);
       counts.opened++;
-      this.#parts.onOpened(this.resident.store);
+      this.#parts.onOpened(this.resident);
       return this.resident;
     } catch (error) {
       counts.failed++;
       this.#failure = { error, until: platform.elapsed() + FAILURE_MS };
-      const mayPass =
-        error instanceof MemoirError && ['LogRefused', 'LogLocked', 'OutcomeUnknown'].includes(error.code);
-      await claim.release(settings.clock() + (mayPass ? UNAVAILABLE_MS : WAKE_AGAIN_MS)).catch(this.#report);
+      await claim.release(settings.clock() + (mayPass(error) ? UNAVAILABLE_MS : WAKE_AGAIN_MS)).catch(this.#report);
       throw error;
     }
   }
@@ -228,4 +232,10 @@ export class StoreSlot {
   }
 
   readonly #report = (error: unknown): void => this.#parts.settings.report(error, this.name);
+}
+
+/** Whether the log was unavailable, or a process of a newer release could open it. */
+function mayPass(error: unknown): boolean {
+  if (!(error instanceof MemoirError)) return false;
+  return error.reason === 'ReleaseTooOld' || ['LogRefused', 'LogLocked', 'OutcomeUnknown'].includes(error.code);
 }

@@ -106,6 +106,9 @@ export interface Stores<Store> extends AsyncDisposable {
    */
   forEach(work: (store: Store, name: string) => unknown, options?: ForEachOptions): Promise<ForEachResult>;
   stats(): StoresStats;
-  /** Refuses new callers, waits for the present ones, closes all stores, and lets other processes take them. */
+  /**
+   * Lets running effects finish, then refuses new callers and waits for the present ones. Closes all stores, and lets
+   * other processes take them.
+   */
   close(): Promise<void>;
 }

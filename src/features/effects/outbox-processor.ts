@@ -42,6 +42,8 @@ export class OutboxProcessor implements Listener {
   /** Whether this process runs the effects. */
   #isActive = false;
   #isClosing = false;
+  #closing: Promise<void> | undefined;
+  #isClosed = false;
   /** Called when a delivery ends, and when the outbox has changed. */
   #waiting = new Set<() => void>();
 
@@ -129,7 +131,12 @@ export class OutboxProcessor implements Listener {
   }
 
   /** Lets running handlers finish, and records what they have done. Nothing else begins. */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
     this.#isClosing = true;
     for (const { recorder, catchUp } of this.#effects) {
       recorder.finish();
@@ -141,6 +148,8 @@ export class OutboxProcessor implements Listener {
     await settlesWithin(STOP_MS, finished);
     await this.#lease?.close();
     for (const { recorder } of this.#effects) recorder.stop();
+    this.#isClosed = true;
+    this.#advanced();
   }
 
   #wake(): void {
@@ -162,6 +171,7 @@ export class OutboxProcessor implements Listener {
         ({ name, catchUp }) => !this.#reader.queueOf(name).isIdle || catchUp.missedFrom < Infinity,
       );
       if (busy.length === 0) return;
+      if (this.#isClosed) throw new MemoirError('StoreClosed', 'the store is closed');
       const waiting = busy.find(({ name }) => this.#reader.formerLog(name) !== undefined);
       if (waiting !== undefined) throw this.#waitingError(waiting.name);
       await new Promise<void>((resolve) => void this.#waiting.add(resolve));

@@ -84,7 +84,7 @@ export class Peers {
   #noteFailure(address: string, cause: unknown): void {
     if (!this.#failures.has(address)) {
       startBackgroundTimer(REMEMBER_MS, () => this.#failures.delete(address));
-      const message = `requests cannot be forwarded to ${address}: if that process is running, check its address`;
+      const message = `requests cannot be forwarded to ${address}: that process has stopped, or its address is wrong`;
       this.#parts.onError(new Error(message, { cause }));
     }
     this.#failures.set(address, platform.elapsed());

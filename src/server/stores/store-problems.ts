@@ -36,6 +36,8 @@ export function reachError(name: string, cause: unknown): ProblemError {
   if (code === 'OptionInvalid' && (cause as { readonly path?: string }).path === 'name')
     return badNameError((cause as Error).message);
   const details = { code, detail: `the store ${name} cannot be opened` };
+  const isTooOld = cause instanceof MemoirError && cause.reason === 'ReleaseTooOld';
+  if (isTooOld) return new ProblemError(503, { ...details, reason: 'ReleaseTooOld', retryAfter: 1 });
   if (status === 503 || code === 'LogLocked') return new ProblemError(503, { ...details, retryAfter: 1 });
   return Object.assign(new ProblemError(500, details), { cause });
 }

@@ -1,5 +1,4 @@
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
-import { platform } from '../../platform/platform.js';
 import type { Catalog } from '../catalog.js';
 import type { Hold, HostedStore } from '../hosting.js';
 import type { StoreCache } from '../store-cache.js';
@@ -10,9 +9,6 @@ import { JobProgress } from './job-progress.js';
 const CONCURRENCY = 4;
 /** The time between two saves of the progress, in ms. */
 const SAVE_MS = 1000;
-/** How long a full process waits for the effects of a visited store, and the time between two looks, in ms. */
-const BUSY_MS = 3000;
-const LOOK_MS = 5;
 
 export interface ForEachParts {
   readonly catalog: Catalog;
@@ -95,8 +91,7 @@ export class ForEachRun {
       this.#failures.push({ name, error });
     }
     this.#options.onProgress?.({ name, done: this.#done, failed: this.#failures.length, total: this.#total });
-    const deadline = platform.elapsed() + BUSY_MS;
-    while (this.#takesScarceRoom(name) && platform.elapsed() < deadline) await platform.wait(LOOK_MS);
+    await this.#parts.cache.waitForRoom(name);
   }
 
   /** Returns false if the store has been deleted. */
@@ -112,13 +107,6 @@ export class ForEachRun {
     } finally {
       hold.release();
     }
-  }
-
-  /** A store stays open while its effects run, so a fast job could pile up any number of them. */
-  #takesScarceRoom(name: string): boolean {
-    const { cache } = this.#parts;
-    const slot = cache.find(name);
-    return !cache.hasRoom && slot?.isOnlyVisited === true && slot.resident?.isBusy === true;
   }
 
   #checkGoingOn(): void {

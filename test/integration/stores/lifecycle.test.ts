@@ -18,7 +18,7 @@ afterAll(() => server.stop());
 describe.each([
   ['folders', () => fileLogs({ dir: scratch() })],
   ['PostgreSQL', () => postgresLogs({ connectionString: server.url, name: randomUUID() })],
-])('many stores in %s', (_, newLogs) => {
+])('many stores in %s', (_kind, newLogs) => {
   it('creates a store only when told to, and opens it once for all callers', async () => {
     const { teams, add, ids } = await openTeams(newLogs());
     await expect(ids('a')).rejects.toMatchObject({ code: 'OptionInvalid', reason: 'StoreNotFound' });
@@ -132,6 +132,38 @@ describe.each([
     await old.store.close();
     using fresh = await teams.hold('a');
     expect([await ids('a'), old.signal.aborted, fresh.signal.aborted]).toEqual([['1'], true, false]);
+  });
+
+  it('lets a running effect use stores while they close, and leaves later deliveries', async () => {
+    const logs = newLogs();
+    let closed: Promise<void> | undefined;
+    const first = await openTeams(logs, {}, async (): Promise<void> => {
+      await sleep(1);
+      closed = first.teams.close();
+      await sleep(50);
+      await first.add('a', 'sent');
+      await first.emit('b', 'next');
+    });
+    await first.emit('a', 'e');
+    await until(() => expect(closed).toBeDefined());
+    await closed;
+    const { delivered, ids } = await openTeams(logs);
+    await until(() => expect(delivered).toEqual(['b next']));
+    expect([first.delivered, await ids('a')]).toEqual([['a e'], ['sent']]);
+  });
+
+  it('wakes only some stores beyond its limit while their effects are slow', async () => {
+    const logs = newLogs();
+    const first = await openTeams(logs, { openMax: 2 });
+    await Promise.all(Array.from({ length: 40 }, (_, i) => first.remind(`s${i}`, 't', 100_000)));
+    await first.teams.close();
+    let peak = 0;
+    const { teams, delivered } = await openTeams(logs, { openMax: 2, clock: () => Date.now() + 100_000 }, async () => {
+      await sleep(1500);
+      peak = Math.max(peak, teams.stats().open);
+    });
+    await until(() => expect(delivered).toHaveLength(40));
+    expect(peak).toBeLessThan(25);
   });
 
   it('waits for its callers when it closes, and refuses new ones', async () => {

@@ -55,6 +55,13 @@ it('answers 500 if a store cannot be opened, and tells only the operator why', a
   expect((await b.add('1')).status).toBe(200);
 });
 
+it('answers 503 for a store that only a newer release can open', async () => {
+  const { a, stores } = await setUp();
+  const cause = new MemoirError('SchemaIncompatible', 'migrated', { reason: 'ReleaseTooOld' });
+  vi.spyOn((stores as unknown as { [HOSTING]: Hosting })[HOSTING], 'reach').mockRejectedValueOnce(cause);
+  expect(await bodyOf(a.add('1'))).toMatchObject({ status: 503, reason: 'ReleaseTooOld' });
+});
+
 it.each([
   { storeOf: 1 },
   { createStore: 1 },
