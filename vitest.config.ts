@@ -41,6 +41,7 @@ const slow = [
   'log-follower',
   'log-indexes',
   'log-retention',
+  'logins',
   'many-at-once',
   'named-consumer',
   'online-build',

@@ -44,6 +44,8 @@ export function nodeHost(): Host {
 const TICK_MS = 25;
 
 function every(ms: number, then: () => void): () => void {
+  // Fake timers that a test installs later would end the heartbeats.
+  const { setTimeout, clearTimeout } = globalThis;
   const schedule = (): NodeJS.Timeout => setTimeout(run, ms - Math.floor(performance.now() % TICK_MS)).unref();
   const run = (): void => {
     timer = schedule();
