@@ -64,6 +64,8 @@ export interface Claim {
   readonly isOwner: boolean;
   /** False if other processes may take this one for dead. The store must then be claimed again. */
   isValid(): boolean;
+  /** Call when the database has gone back in time: it may have lost this claim, or the whole store. */
+  invalidate?(): void;
   /** Call when the store is closed. @param wakeAt when it must be open again, in ms since 1970; Infinity for never */
   release(wakeAt: number): Promise<void>;
 }

@@ -1,6 +1,7 @@
 import { openStore } from '../full-store/open-store.js';
 import { STORE_PARTS, type WritableStoreParts } from '../full-store/writable-store.js';
 import type { SharedStore } from '../full-store/types/shared-store.js';
+import { MemoirError } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import type { Claim } from './catalog.js';
 import type { HostedStore } from './hosting.js';
@@ -33,8 +34,12 @@ export class ResidentStore {
 
   static async open(name: string, claim: Claim, settings: StoresSettings): Promise<ResidentStore> {
     const log = { ...claim.log, runsEffects: 'manual' };
-    const store = await openStore({ ...settings.ofStore, log, onError: (error) => settings.report(error, name) });
-    const resident = new ResidentStore(store, claim);
+    let resident: ResidentStore | undefined = undefined;
+    const onError = (error: unknown): void => {
+      if (error instanceof MemoirError && error.reason === 'LogRewound') resident?.claim.invalidate?.();
+      settings.report(error, name);
+    };
+    resident = new ResidentStore(await openStore({ ...settings.ofStore, log, onError }), claim);
     const { parts, effects } = resident.#internals;
     // Handlers begin in a later turn of the event loop.
     if (parts.settings.outbox !== undefined) parts.settings.outbox.store = name;

@@ -71,6 +71,11 @@ export class WriterElection {
   checkWriter(): void {
     const { role, address } = this.current;
     if (role === 'writer') return;
+    if (this.#parts.log.writer === ANY_PROCESS)
+      throw new MemoirError(
+        'LogRefused',
+        'the store is not ready for writes: try again, and see `onError` if it lasts',
+      );
     const where = address === undefined ? 'the process whose `store.role` is `writer`' : address;
     throw new MemoirError('LogRefused', `another process writes to this log: send the transaction to ${where}`);
   }

@@ -160,6 +160,7 @@ export class PostgresCatalog implements Catalog {
       log: logNamed(id),
       isOwner: row[1] === 't',
       isValid: () => this.#lease.isValid(lease),
+      invalidate: () => this.#lease.abandon(lease),
       release: (wakeAt) => this.#release(name, lease, id, wakeAt),
     };
   }

@@ -95,6 +95,17 @@ it('makes a process that was taken for dead a guest, without losing its writes',
   expect([await a.ids('s'), await placeOf(a.teams, 's')]).toEqual([['1', '2'], 'b']);
 });
 
+it('acknowledges no write to an open store that a restore of the database has removed', async () => {
+  const { a, name } = await twoProcesses();
+  await a.add('s', 'lost');
+  const tables = ['memoir_stores', 'memoir_blocks', 'memoir_values'];
+  await sql(server.url, tables.map((table) => `delete from ${table} where starts_with(log, '${name}')`).join(';'));
+  await until(() => a.add('s', 'kept'));
+  expect([await a.teams.has('s'), await a.ids('s')]).toEqual([true, ['kept']]);
+  const logs = 'select distinct log from memoir_blocks where starts_with(log, $1)';
+  expect(await sql(server.url, logs, [name])).toHaveLength(1);
+});
+
 it('goes on after a crash of the database', async () => {
   const { a, b } = await twoProcesses({ idleMs: 0 });
   await a.remind('closed', 't', 4000);
