@@ -24,12 +24,14 @@ import { decodeParams, methodsOf, routeOf, type Router } from './router.js';
 export interface ResponderParts extends ServerParts {
   readonly router: Pick<Router, 'match' | 'notFound'>;
   readonly origins: Origins;
+  /** Further headers of every answer. */
+  readonly headersFor?: (incoming: Incoming) => object | undefined;
   readonly authenticator: Authenticator;
   readonly requests: OpenRequests;
 }
 
 /** The parts that differ between one store and many. */
-export type Routing = Pick<ResponderParts, 'router' | 'authenticator'>;
+export type Routing = Pick<ResponderParts, 'router' | 'authenticator' | 'headersFor'>;
 
 type Answer = Omit<Outgoing, 'delivery'>;
 
@@ -54,6 +56,7 @@ export class Responder {
     }
     const { status, body } = answer;
     const headers: Record<string, string> = Object.assign({}, origins.headersFor(incoming), answer.headers);
+    Object.assign(headers, this.#parts.headersFor?.(incoming));
     // A client that retries on the same connection would keep the HTTP server from closing.
     if (closed.aborted) Object.assign(headers, CLOSE_CONNECTION);
     if (incoming.head.method !== 'HEAD') return { status, headers, body, delivery };

@@ -148,14 +148,14 @@ function createHandler(
     closed: closing.signal,
   };
   const requests = new OpenRequests(parts.closed);
-  const { router, authenticator } = routingOf(parts);
-  const responder = new Responder({ ...parts, router, origins: new Origins(given.origins), authenticator, requests });
+  const routing = routingOf(parts);
+  const responder = new Responder({ ...parts, ...routing, origins: new Origins(given.origins), requests });
   const respond: Respond = (incoming) => responder.respond(incoming);
   const handler = (request: Request, source?: unknown) => respondToFetch(respond, request, source);
   return Object.assign(handler, {
     close: () => closing.abort(),
     disconnect: (who: unknown) => requests.disconnect(selectorOf(who)),
-    [RESPOND]: { handler, respond, hasRoute: (target: string) => router.match(target) !== undefined },
+    [RESPOND]: { handler, respond, hasRoute: (target: string) => routing.router.match(target) !== undefined },
   });
 }
 

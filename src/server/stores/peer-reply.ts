@@ -48,11 +48,9 @@ export async function readAnswer(response: PeerResponse, context: RequestContext
   return { status: response.statusCode!, headers: { ...headers, ...(Object.fromEntries(returned) as object) }, body };
 }
 
-/** True if the other process is closing. @throws if the answer shows that no handler is at the address */
+/** True if the other process is closing. @throws if the answer shows that the address has a wrong path */
 export function isFromClosing({ status, headers, body }: Reply): boolean {
   const isProblem = headers['content-type']?.startsWith('application/problem+json') === true;
-  if (!isProblem && (status === 404 || status > 500 || (status >= 300 && status < 400)))
-    throw new Error(`the answer has the status ${status}`);
   if (!isProblem || typeof body !== 'string') return false;
   const { code, detail } = JSON.parse(body) as Problem;
   if (status === 404 && detail?.startsWith(NO_SUCH_PATH) === true) throw new Error(detail);

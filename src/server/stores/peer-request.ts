@@ -7,21 +7,25 @@ import { badRequest } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
 import type { StorePrefix } from './store-prefix.js';
 
-/** How often the request has been forwarded. */
-const HOPS = 'memoir-hops';
+/** How often the request has been forwarded. An answer has it to show that it comes from a handler. */
+export const HOPS = 'memoir-hops';
 
 /** The store that the sender has found, percent-encoded. */
 export const FORWARDED_STORE = 'memoir-forwarded-store';
 
 /** Headers of one connection (RFC 9110, section 7.6.1), and of the transfer of bodies. */
 const NOT_FORWARDED =
-  /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade|expect|content-length|accept-encoding)$/;
+  /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade|expect|content-length|(accept|content)-encoding)$/;
 
 export interface PeerRequest {
   readonly method: string;
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array | string | undefined;
+}
+
+export function answerHeaders(incoming: Incoming): Readonly<Record<string, string>> | undefined {
+  return incoming.header(HOPS) === undefined ? undefined : { [HOPS]: '0' };
 }
 
 export function forwardingOf(incoming: Incoming): Forwarding {
@@ -45,7 +49,8 @@ export async function peerRequest(context: RequestContext, address: URL, prefix:
   const path = address.pathname === '/' ? wholePath : prefix.mountOf(address.pathname) + incoming.target;
   // For HEAD, this process drops the body of the answer.
   if (received === undefined) return { method: 'GET', path, headers, body: undefined };
+  // Unless a framework has inflated the body, this refuses it as the owner would.
+  if (incoming.header('content-encoding') !== undefined) await context.json();
   if (!('parsed' in received.content)) return { method: 'POST', path, headers, body: received.content };
-  delete headers['content-encoding'];
   return { method: 'POST', path, headers, body: JSON.stringify(await context.json()) };
 }

@@ -8,7 +8,7 @@ import type { ServerParts } from '../route.js';
 import { startBackgroundTimer } from '../timer.js';
 import { MoveWatch } from './move-watch.js';
 import { isFromClosing, readAnswer, relayStream, streamFormatOf } from './peer-reply.js';
-import { forwardingOf, peerRequest } from './peer-request.js';
+import { forwardingOf, HOPS, peerRequest } from './peer-request.js';
 import type { StorePrefix } from './store-prefix.js';
 
 /** After a failure, an address gets no requests for this long, in ms. */
@@ -49,7 +49,7 @@ export class Peers {
       call = new PeerCall(url, request);
       const reply = await this.#receive(address, call, context);
       call = undefined;
-      return isFromClosing(reply) ? undefined : reply;
+      return reply === undefined || isFromClosing(reply) ? undefined : reply;
     } catch (error) {
       context.check();
       if (error instanceof ProblemError) throw error;
@@ -58,7 +58,7 @@ export class Peers {
     }
   }
 
-  async #receive(address: string, call: PeerCall, context: RequestContext): Promise<Reply> {
+  async #receive(address: string, call: PeerCall, context: RequestContext): Promise<Reply | undefined> {
     const forwarding = forwardingOf(context.incoming);
     const stopWatching = this.#moves.add(address, { name: context.storeName!, forwarding, onMove: call.cancel });
     const stopListening = context.onAbort(() => {
@@ -69,6 +69,11 @@ export class Peers {
     let isStream = false;
     try {
       const response = await call.response;
+      if (!(HOPS in response.headers)) {
+        response.destroy();
+        this.#noteFailure(address, new Error(`the answer ${response.statusCode} is not from a handler of memoir`));
+        return undefined;
+      }
       const format = streamFormatOf(response);
       if (format === undefined) return await readAnswer(response, context);
       isStream = true;
@@ -84,7 +89,8 @@ export class Peers {
   #noteFailure(address: string, cause: unknown): void {
     if (!this.#failures.has(address)) {
       startBackgroundTimer(REMEMBER_MS, () => this.#failures.delete(address));
-      const message = `requests cannot be forwarded to ${address}: that process has stopped, or its address is wrong`;
+      const advice = 'that process has stopped, or the address is not the URL at which its handler is mounted';
+      const message = `requests cannot be forwarded to ${address}: ${advice}`;
       this.#parts.onError(new Error(message, { cause }));
     }
     this.#failures.set(address, platform.elapsed());

@@ -4,6 +4,7 @@ import { openApiRoute } from '../openapi/openapi-route.js';
 import type { Routing } from '../responder.js';
 import type { JsonObject, Route, ServerParts } from '../route.js';
 import { Router } from '../router.js';
+import { answerHeaders } from './peer-request.js';
 import { Peers } from './peers.js';
 import { StoreAuthenticator } from './store-authenticator.js';
 import { StoreDispatcher } from './store-dispatcher.js';
@@ -34,6 +35,7 @@ export function storesRouting(hosting: Hosting, parts: ServerParts, options: Any
   local.follow(hosting);
   return {
     authenticator,
+    headersFor: answerHeaders,
     router: { match: (target) => router.match(prefix.generalize(target)), notFound: () => router.notFound() },
   };
 }

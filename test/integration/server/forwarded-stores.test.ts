@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { RequestListener } from 'node:http';
+import { gzipSync } from 'node:zlib';
 
 import express from 'express';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
@@ -85,6 +86,15 @@ it('forwards a body that Express has parsed', async () => {
   expect([await a.notes(), front.stores.stats().opened]).toEqual([['1'], 0]);
 });
 
+it('forwards a body that Express has inflated', async () => {
+  const { front, owner } = await setUp();
+  for (const { http, handler } of [front, owner])
+    http.listener = express().use(express.raw({ type: '*/*' }), nodeHandler(handler));
+  const zipping: Send = (target, init) => front.overHttp(target, { ...init, body: gzipSync(init?.body as string) });
+  const { status } = await member(zipping, 'a', { 'content-encoding': 'gzip' }).add('1');
+  expect([status, front.stores.stats().opened]).toEqual([200, 0]);
+});
+
 it('refuses a request for which the owner finds another store', async () => {
   const names = ['a', 'b'];
   const { a } = await setUp({ storeOf: () => names.shift() });
@@ -119,6 +129,7 @@ it('fails no command while the owner stops', async () => {
 
 it.each<[string, RequestListener]>([
   ['breaks connections', (request) => request.socket.destroy()],
+  ['answers every path with a page', (_, response) => response.end('<html></html>')],
   ['has no handler', (_, response) => response.writeHead(404).end()],
 ])('serves as a guest, and reports once, if the address %s', async (_, listener) => {
   const { front, owner, a } = await setUp();
