@@ -16,7 +16,7 @@ import { Tally } from './report/tally.js';
 import { Warnings } from './report/warnings.js';
 import { BatchReplayer, COMMITTED, copiedMeta, type Replayed } from './running/batch-replayer.js';
 import { MissingStreams, OldStreams } from './running/old-streams.js';
-import { isProjectionTable, programChanges } from './running/program-changes.js';
+import { isProjectionTable, programChanges, programTableChanges, ranWithoutExpiry } from './running/program-changes.js';
 import type { ReplayTarget } from './running/replay-target.js';
 import { batchToMerge } from './running/undos.js';
 import type { Obstacle, Rerun } from './sources/command-source.js';
@@ -125,7 +125,8 @@ export class ReplayRun {
     const { parts } = this.#settings.link;
     const { batch, outcome } = replayed;
     const expected = rerun?.outcome ?? COMMITTED;
-    const changes = this.#comparison.differentChanges(programChanges(parts, original), programChanges(parts, batch));
+    const changesOf = ranWithoutExpiry(original) ? programTableChanges : programChanges;
+    const changes = this.#comparison.differentChanges(changesOf(parts, original), changesOf(parts, batch));
     const conflicts = replayed.conflicts?.filter((one) => !this.#comparison.ignoresConflict(one)) ?? [];
     const hasSameOutcome = sameOutcome(expected, outcome, rerun?.hasAnswer ?? false);
     const hasSameEvents = this.#comparison.sameEvents(original.events, batch.events);

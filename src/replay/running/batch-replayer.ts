@@ -18,7 +18,7 @@ import { PublicTransaction } from '../../txn/transaction.js';
 import { CannotRerun, type Obstacle, type Rerun } from '../sources/command-source.js';
 import { mergeBatch } from './merge-batch.js';
 import { MissingStreams, type OldStreams } from './old-streams.js';
-import { isBookkeeping, renewsReferencedRow } from './program-changes.js';
+import { isBookkeeping, isCopiedWhole, ranWithoutExpiry } from './program-changes.js';
 import type { ReplayTarget } from './replay-target.js';
 import { runHandler } from './run-handler.js';
 
@@ -82,7 +82,11 @@ export class BatchReplayer {
   merge(original: AnyBatch): Replayed | undefined {
     const target = this.#target;
     const meta = copiedMeta(original);
-    if (this.#hasUpgraded(meta)) return void target.commit(original, meta, NOTHING);
+    const commit = (body: AnyBody, skipsExpiry = ranWithoutExpiry(original)): AnyBatch => {
+      const work = () => target.commit(original, meta, body);
+      return skipsExpiry ? target.parts.expirer.pauseDuring(work) : work();
+    };
+    if (this.#hasUpgraded(meta)) return void commit(NOTHING);
     const conflicts: AnyConflict[] = [];
     const progress = { isResolving: false };
     const resolve: AnyResolve = (conflict) => {
@@ -94,15 +98,13 @@ export class BatchReplayer {
     };
     const body: AnyBody = (tx) =>
       mergeBatch(target.parts, PublicTransaction.openOf(tx), original, target.numbers, resolve);
-    const skipsExpiry = isBookkeeping(target.parts, original) || renewsReferencedRow(target.parts, original);
-    const commit = () => target.commit(original, meta, body);
+    const skipsExpiry = isBookkeeping(target.parts, original) || isCopiedWhole(target.parts, original);
     try {
-      const batch = skipsExpiry ? target.parts.expirer.pauseDuring(commit) : commit();
-      return { batch, outcome: COMMITTED, conflicts };
+      return { batch: commit(body, skipsExpiry), outcome: COMMITTED, conflicts };
     } catch (error) {
       if (progress.isResolving || isBadDecision(error)) throw error;
       const outcome = rejectionOf(error);
-      return { batch: target.commit(original, meta, NOTHING), outcome, conflicts };
+      return { batch: commit(NOTHING), outcome, conflicts };
     }
   }
 

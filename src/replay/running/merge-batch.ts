@@ -11,7 +11,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { copyRow } from './bookkeeping.js';
 import type { OriginalNumbers } from './original-numbers.js';
-import { isProgramTable, programChanges, renewsReferencedRow } from './program-changes.js';
+import { isCopiedWhole, programChanges, programTableChanges } from './program-changes.js';
 import { renumberTimers, repeatFiring, repeatTimerChange } from './timers.js';
 
 /** Does in a transaction of the fork what a batch did in the store, without the code that has made the batch. */
@@ -22,9 +22,7 @@ export function mergeBatch(
   numbers: OriginalNumbers,
   resolve: AnyResolve,
 ): void {
-  const changes = renewsReferencedRow(parts, batch)
-    ? batch.changes.filter(({ table }) => isProgramTable(parts, table))
-    : programChanges(parts, batch);
+  const changes = isCopiedWhole(parts, batch) ? programTableChanges(parts, batch) : programChanges(parts, batch);
   const firing = changes.find((change) => isFiring(batch, change));
   if (firing !== undefined) {
     repeatFiring(tx, firing, parts.settings.events);

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, projection, schedule, table } from '../../../src/entries/index.js';
+import { createStore, projection, schedule, table, upgrade } from '../../../src/entries/index.js';
 import { replay } from '../../../src/entries/replay.js';
 import { command, commands, events, recordedShop, tables } from '../../support/servers/recorded-shop.js';
 import { doubling, replayed, withDeposits } from '../../support/servers/replayed-shop.js';
@@ -84,6 +84,36 @@ describe('other batches', () => {
     await store.fireTimers();
     const { onto } = await replayed(store);
     expect([store.head, store.now().holds.size, onto.now().holds.size]).toEqual([2, 1, 1]);
+  });
+
+  it.each(['expired', 'live'])('let no rows expire where the store has erased a field of the %s row', async (key) => {
+    const fields = t.strict({ id: t.string, owner: t.string, until: t.number });
+    const locks = table(fields, { primaryKey: 'id', expires: 'until' });
+    using store = createStore({ tables: { ...tables, locks }, events, expiry: 'transactions', clock: () => 1000 });
+    store.transact((tx) => {
+      for (const [id, until] of Object.entries({ expired: 1000, other: 1000, live: 2000 }))
+        tx.locks.insert({ id, owner: `owner ${id.length}`, until });
+    });
+    await store.erase({ table: 'locks', key }, { fields: { owner: 'nobody' } });
+    await using onto = await store.fork({ at: 0 });
+    expect(await replay(store, { onto, commands } as never)).toMatchObject({ differences: [], rows: [] });
+    expect([store.now().locks.size, onto.now().locks.size]).toEqual([3, 3]);
+  });
+
+  it('let no rows expire where the store has run an upgrade', async () => {
+    using old = createStore({ tables, events, expiry: 'transactions', clock: () => 1000 });
+    old.transact((tx) => ['a', 'b'].map((id) => tx.holds.insert({ id, until: 1000 })));
+    const extend = upgrade({
+      name: 'extend',
+      from: { holds: tables.holds },
+      to: tables,
+      run: (_, tx) => void tx.holds.update('a', { until: 2000 }),
+    });
+    await using store = await old.fork({ tables, events, upgrades: [extend] });
+    const { onto: skipping } = await replayed(store);
+    await using merging = await store.fork({ at: 0, tables, events, upgrades: [] });
+    expect(await replay(store, { onto: merging, commands } as never)).toMatchObject({ differences: [], rows: [] });
+    expect([store, skipping, merging].map((one) => one.now().holds.size)).toEqual([2, 2, 2]);
   });
 
   it.each([undefined, { fields: { item: 'erased' } }])('bring back nothing that was erased by %o', async (options) => {
