@@ -15,7 +15,7 @@ import type { Host } from './host/host.js';
 import { checkHeader } from './recovery/crash-recovery.js';
 import { isReplacing } from './recovery/replacement-files.js';
 import { TailFault } from './recovery/tail-fault.js';
-import { headerBytes, readSegmentHeader, type SegmentHeader } from './segments/segment-header.js';
+import { cachedHeaderBytes, readSegmentHeader, type SegmentHeader } from './segments/segment-header.js';
 import { SegmentList } from './segments/segment-list.js';
 import { SegmentError } from './segments/segment-reader.js';
 import { Segment } from './segments/segment.js';
@@ -337,7 +337,7 @@ class FileFollower implements FollowedLog, IndexableLog {
 
   /** True if the file still has what was read of it. A power cut can undo an append that was read before its sync. */
   async #hasRead({ header, size }: Segment, file: DiskFile, fileSize: number): Promise<boolean> {
-    if (fileSize < size || !equalBytes(await readRange(file, 0, header.size), headerBytes(header))) return false;
+    if (fileSize < size || !equalBytes(await readRange(file, 0, header.size), cachedHeaderBytes(header))) return false;
     return equalBytes(await readRange(file, size - this.#tail.length, size), this.#tail);
   }
 

@@ -70,6 +70,14 @@ export function headerBytes(header: SegmentHeader): Uint8Array {
   return encodeFields(header).bytes;
 }
 
+const encoded = new WeakMap<SegmentHeader, Uint8Array>();
+
+/** For a follower, which compares them with the file each time that it looks for entries. */
+export function cachedHeaderBytes(header: SegmentHeader): Uint8Array {
+  if (!encoded.has(header)) encoded.set(header, headerBytes(header));
+  return encoded.get(header)!;
+}
+
 function encodeFields(head: SegmentHeaderFields): ReturnType<typeof containerHead> {
   return containerHead(head.schema.avro, {
     ...head.schema.notes,
