@@ -71,7 +71,8 @@ export class WriterElection {
   checkWriter(): void {
     const { role, address } = this.current;
     if (role === 'writer') return;
-    if (this.#parts.log.writer === ANY_PROCESS)
+    const { log, plan } = this.#parts;
+    if (plan.writers === 'many' && (log.mayWrite || log.writer === ''))
       throw new MemoirError(
         'LogRefused',
         'the store is not ready for writes: try again, and see `onError` if it lasts',

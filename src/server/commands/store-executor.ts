@@ -95,7 +95,7 @@ export class StoreExecutor {
       if (!(error instanceof Rejection) && !isRefusedWrite(error)) this.#onError(error);
       if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') throw needsNewerRelease();
       const refusal = refusalAfter(call, error);
-      if (refusal === undefined) throw new MemoirError('LogRefused', 'an outcome cannot be stored', { cause: error });
+      if (refusal === undefined) throw outcomeNotStored();
       const refused = job.record && { ...job.record, run: job.record.run ?? runOf(progress.tx) };
       return await this.#commit({ ...job, call: { ...call, refusal }, record: refused }, work);
     }
@@ -126,4 +126,9 @@ function needsNewerRelease(): ProblemError {
 
 export function isRefusedWrite(error: unknown): boolean {
   return error instanceof MemoirError && (REFUSED_WRITES.has(error.code) || error.reason === 'ReferenceViolation');
+}
+
+function outcomeNotStored(): ProblemError {
+  const detail = 'the outcome of a command cannot be stored, for example because the store has reached its limits';
+  return new ProblemError(503, { code: 'LogRefused', detail });
 }

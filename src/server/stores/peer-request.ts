@@ -15,7 +15,7 @@ export const FORWARDED_STORE = 'memoir-forwarded-store';
 
 /** Headers of one connection (RFC 9110, section 7.6.1), and of the transfer of bodies. */
 const NOT_FORWARDED =
-  /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade|expect|content-length|(accept|content)-encoding)$/;
+  /^(connection|keep-alive|proxy-.*|te|trailer|upgrade|expect|content-length|(accept|content|transfer)-encoding)$/;
 
 export interface PeerRequest {
   readonly method: string;

@@ -29,13 +29,14 @@ export function isStoreMissing(error: unknown): boolean {
 /** What the caller is told about an error of `reach`. Except for the name, none is the caller's fault. */
 export function reachError(name: string, cause: unknown): ProblemError {
   if (isStoreMissing(cause)) {
-    const detail = `there is no store ${name}`;
-    return new ProblemError(404, { code: 'OptionInvalid', reason: 'StoreNotFound', detail, path: 'store' });
+    const missing = `there is no store ${name}`;
+    return new ProblemError(404, { code: 'OptionInvalid', reason: 'StoreNotFound', detail: missing, path: 'store' });
   }
   const { code, status } = problemOf(cause);
   if (code === 'OptionInvalid' && (cause as { readonly path?: string }).path === 'name')
     return badNameError((cause as Error).message);
-  const details = { code, detail: `the store ${name} cannot be opened` };
+  const detail = code === 'StoreClosed' ? 'the process is stopping' : `the store ${name} cannot be opened`;
+  const details = { code, detail };
   const isTooOld = cause instanceof MemoirError && cause.reason === 'ReleaseTooOld';
   if (isTooOld) return new ProblemError(503, { ...details, reason: 'ReleaseTooOld', retryAfter: 1 });
   if (status === 503 || code === 'LogLocked') return new ProblemError(503, { ...details, retryAfter: 1 });

@@ -173,7 +173,11 @@ describe('a command that fails', () => {
     const { store, post, errors } = servedBank({}, { limits: { rows: 2 } });
     store.transact((tx) => ['x', 'y'].map((id) => tx.accounts.insert({ id, owner: 'bob', balance: 0 })));
     const request = queue(1, [{ name: 'echo', input: 1 }]);
-    expect((await post(request)).body).toMatchObject({ status: 503, code: 'LogRefused' });
+    expect((await post(request)).body).toMatchObject({
+      status: 503,
+      code: 'LogRefused',
+      detail: expect.stringContaining('limits'),
+    });
     expect(errors[0]).toMatchObject({ reason: 'QuotaExceeded' });
     store.transact((tx) => tx.accounts.deleteRange());
     expect(results(await post(request))).toEqual([1]);
