@@ -90,7 +90,7 @@ it('forwards a body that Express has inflated', async () => {
   const { front, owner } = await setUp();
   for (const { http, handler } of [front, owner])
     http.listener = express().use(express.raw({ type: '*/*' }), nodeHandler(handler));
-  const zipping: Send = (target, init) => front.overHttp(target, { ...init, body: gzipSync(init?.body as string) });
+  const zipping: Send = (target, init) => front.overHttp(target, { ...init, body: gzipSync(init.body as string) });
   const { status } = await member(zipping, 'a', { 'content-encoding': 'gzip' }).add('1');
   expect([status, front.stores.stats().opened]).toEqual([200, 0]);
 });

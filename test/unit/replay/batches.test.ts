@@ -95,7 +95,7 @@ describe('other batches', () => {
         tx.locks.insert({ id, owner: `owner ${id.length}`, until });
     });
     await store.erase({ table: 'locks', key }, { fields: { owner: 'nobody' } });
-    await using onto = await store.fork({ at: 0 });
+    using onto = await store.fork({ at: 0 });
     expect(await replay(store, { onto, commands } as never)).toMatchObject({ differences: [], rows: [] });
     expect([store.now().locks.size, onto.now().locks.size]).toEqual([3, 3]);
   });
@@ -109,9 +109,9 @@ describe('other batches', () => {
       to: tables,
       run: (_, tx) => void tx.holds.update('a', { until: 2000 }),
     });
-    await using store = await old.fork({ tables, events, upgrades: [extend] });
+    using store = await old.fork({ tables, events, upgrades: [extend] });
     const { onto: skipping } = await replayed(store);
-    await using merging = await store.fork({ at: 0, tables, events, upgrades: [] });
+    using merging = await store.fork({ at: 0, tables, events, upgrades: [] });
     expect(await replay(store, { onto: merging, commands } as never)).toMatchObject({ differences: [], rows: [] });
     expect([store, skipping, merging].map((one) => one.now().holds.size)).toEqual([2, 2, 2]);
   });
