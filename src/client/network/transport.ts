@@ -76,7 +76,7 @@ const OPTIONAL_MEMBERS = ['definitions', 'replaces', 'user'];
 /** @param onError gets the errors of the function `headers` */
 export function poster(options: ConnectOptions<Tables, unknown>, onError: (error: unknown) => void): Post {
   const { url, headers, fetch: send, user, store } = options;
-  const named = store === undefined ? {} : { [STORE_HEADER]: encodeURIComponent(store) };
+  const named: Record<string, string> = store === undefined ? {} : { [STORE_HEADER]: encodeURIComponent(store) };
   const base = String(url).replace(/\/*$/, '/');
   async function currentHeaders(): Promise<object | undefined> {
     try {
