@@ -25,7 +25,7 @@ export class RequestContext {
   readonly storeName: string | undefined;
   /** The body, if it was read before the route began. */
   received: ReceivedBody | undefined;
-  /** Is told of each command that begins, which goes on even if the request aborts. */
+  /** Called when a command starts. The command keeps running even if the request aborts. */
   onCommand: ((running: Promise<unknown>) => void) | undefined;
   readonly limits: Limits;
   readonly #parts: RequestParts;

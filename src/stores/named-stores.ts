@@ -14,7 +14,7 @@ import { beingDeletedError, checkStoreName, notFoundError } from './store-names.
 import type { StoresSettings } from './stores-settings.js';
 import type { Stores, StoresStats, UseOptions } from './stores-types.js';
 
-/** How long `delete` waits for the callers of a store, and the longest pause between two looks, in ms. */
+/** How long `delete` waits for the callers of a store, and the longest polling interval, in ms. */
 const DELETE_MS = 30_000;
 const DELETE_PAUSE_MS = 200;
 

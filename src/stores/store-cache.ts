@@ -14,7 +14,7 @@ const GUEST_IDLE_MS = 2000;
 /** A process has room below this share of its limits. The rest is for the growth of its stores. */
 const ROOM_SHARE = 0.8;
 const LARGEST_COUNT = 10;
-/** How long background work in a full process waits for a busy store, and the time between two looks, in ms. */
+/** How long background work in a full process waits for a busy store, and the polling interval, in ms. */
 const BUSY_MS = 5000;
 const LOOK_MS = 5;
 
@@ -27,7 +27,7 @@ export class StoreCache {
   readonly #slots = new Map<string, StoreSlot>();
   /** The open stores, least recently used first, with the memory that is counted for each. */
   readonly #open = new Map<StoreSlot, { bytes: number; readonly usedAt: number }>();
-  /** Those of them that only visits in the background have opened. */
+  /** The stores that are open only for background work: `forEach`, an export or a wake-up. */
   readonly #visited = new Set<StoreSlot>();
   readonly #counts = { opened: 0, woken: 0, failed: 0, evicted: 0 };
   readonly #oversized = new WeakSet<StoreSlot>();
@@ -150,7 +150,7 @@ export class StoreCache {
     return Math.ceil(limit / 2);
   }
 
-  /** Visited stores close first, and no other store closes for those that cannot yet. */
+  /** Evicts background stores first. Those that are still busy do not count against the limits. */
   #makeRoom(): void {
     const { memoryBytesMax, openMax } = this.#settings;
     this.#evict(this.#visited, memoryBytesMax, openMax);

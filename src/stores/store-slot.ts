@@ -19,7 +19,7 @@ import type { StoresSettings } from './stores-settings.js';
 
 /** After a store has failed to open, callers get the same error for this time, in ms. */
 const FAILURE_MS = 1000;
-/** A store whose failure may pass wakes up after this time, in ms. */
+/** A store with a transient failure wakes up after this time, in ms. */
 const UNAVAILABLE_MS = 3000;
 
 export interface SlotParts {

@@ -12,7 +12,7 @@ interface Sharing {
   readonly log: BlockLog;
   /**
    * The command line sets `runsEffects` to false: it writes as a process of the program's release, but delivers
-   * nothing. With `manual`, whoever opens the store says when this process runs them.
+   * nothing. With `manual`, effects start paused, and the caller turns them on with `setActive`.
    */
   readonly plan: SharedLogPlan & { readonly runsEffects?: false | 'manual' };
   /** Tells whether this process writes. */

@@ -34,7 +34,7 @@ export interface AppendAnswer {
 const APPENDED: AppendAnswer = { found: undefined };
 
 /**
- * Appends with the checks of `LogStatements.append`. Whoever appends to a log, an erasure too, first locks the previous
+ * Appends with the checks of `LogStatements.append`. Every append, including an erasure's, first locks the previous
  * block. `for update` conflicts with every row lock ("Row-Level Locks" in the manual), and `skip locked` leaves out the
  * rows that cannot be locked at once ("The Locking Clause" of SELECT). So a group waits for no other append, and cannot
  * deadlock with one.
