@@ -18,7 +18,7 @@ type Data = Readonly<Record<string, unknown>>;
  */
 export function schemaRunner(schema: StandardSchema, normalize: Normalize, removable: ReadonlySet<string>): Normalize {
   const standard = schema['~standard'];
-  return (value, limits, base) => {
+  const run: Normalize = (value, limits, base) => {
     const input = base !== undefined && isPlainObject(value) ? detached(value, base) : value;
     const result = standard.validate(input);
     if (isThenable(result)) {
@@ -31,6 +31,13 @@ export function schemaRunner(schema: StandardSchema, normalize: Normalize, remov
     refuseDropped(input, result.value, removable);
     return copy;
   };
+  const returnsUnchanged = (row: Data): boolean => {
+    const result = standard.validate(cloneData(row));
+    if (!isThenable(result)) return !result.issues && equalPlain(row, result.value);
+    ignoreRejection(result);
+    return false;
+  };
+  return Object.assign(run, { returnsUnchanged });
 }
 
 /** Zod also returns a promise if a synchronous check throws. Its `safeParse` throws the error of that check. */
@@ -46,11 +53,13 @@ function noAnswer(schema: object, input: unknown): ValueError {
 
 /** An updated row without its removed fields, and without objects of the stored row, which a schema might modify. */
 function detached(row: Data, base: Data): Data {
-  return Object.fromEntries(
-    Object.entries(row)
-      .filter(([, item]) => item !== undefined)
-      .map(([name, item]) => [name, item === base[name] ? cloneData(item) : item]),
-  );
+  const copy: Record<string, unknown> = { ...row };
+  for (const name in row) {
+    const item = row[name];
+    if (item === undefined) delete copy[name];
+    else if (typeof item === 'object' && item === base[name]) copy[name] = cloneData(item);
+  }
+  return copy;
 }
 
 /** A long array may have an issue for each element. */
@@ -72,20 +81,32 @@ function pathOf(issue: StandardIssue | undefined): string {
 /** Throws for the first field of the input that the output lacks. */
 function refuseDropped(input: unknown, output: unknown, removable: ReadonlySet<string>): void {
   if (input === output || !isObject(input) || !isObject(output)) return;
-  for (const name of Array.isArray(input) ? input.keys() : Object.keys(input)) {
+  // Most values are the same in both, and need no further look.
+  if (Array.isArray(input)) {
+    for (let i = 0; i < input.length; i++)
+      if (input[i] !== (output as Data)[i]) refuseDroppedAt(i, input, output, removable);
+  } else {
+    for (const name in input)
+      if ((input as Data)[name] !== (output as Data)[name]) refuseDroppedAt(name, input, output, removable);
+  }
+}
+
+function refuseDroppedAt(name: string | number, input: object, output: object, removable: ReadonlySet<string>): void {
+  if (!Object.hasOwn(input, name)) return;
+  try {
     const item = (input as Data)[name];
-    try {
-      if (Object.hasOwn(output, name)) refuseDropped(item, (output as Data)[name], removable);
-      else if (item !== undefined && isPlainObject(output) && !removable.has(name as string))
-        throw new ValueError('UnknownField', 'is unknown to the schema: leave it out or add it');
-    } catch (error) {
-      throw atPath(error, name, 'RowInvalid');
-    }
+    if (Object.hasOwn(output, name)) refuseDropped(item, (output as Data)[name], removable);
+    else if (item !== undefined && isPlainObject(output) && !removable.has(name as string))
+      throw new ValueError('UnknownField', 'is unknown to the schema: leave it out or add it');
+  } catch (error) {
+    throw atPath(error, name, 'RowInvalid');
   }
 }
 
 /** Validates a row again, as its next update will. Throws a `ValueError` if that fails or changes the row. */
 export function checkOutput(validate: Normalize, row: Data, limits: TraversalLimits): void {
+  if (validate.returnsUnchanged?.(row) === true) return;
+  // The output may still have the same normal form.
   try {
     const again = validate(row, limits, row) as Data;
     for (const name of Object.keys({ ...row, ...again }))

@@ -82,15 +82,14 @@ function equalArrays(a: readonly unknown[], b: readonly unknown[], nesting: Nest
   return true;
 }
 
+/** Compares what `differPlainly` leaves out: the names, and the values that are objects. */
 function equalProperties(a: Fields, b: Fields, nesting: Nesting): boolean {
-  const names = Object.keys(a);
-  if (names.length !== Object.keys(b).length) return false;
-  for (const name of names) {
+  if (Object.keys(a).length !== Object.keys(b).length) return false;
+  for (const name in a) {
     const x = a[name];
-    const y = b[name];
-    if (x !== y && !(Object.hasOwn(b, name) && equalValues(x, y, nesting))) return false;
-    // `===` does not distinguish a missing field from an undefined one, nor 0 from −0.
-    if ((x === undefined && !Object.hasOwn(b, name)) || (x === 0 && !Object.is(x, y))) return false;
+    if (x === undefined && !Object.hasOwn(b, name)) return false;
+    if (typeof x === 'object' && x !== b[name] && !(Object.hasOwn(b, name) && equalValues(x, b[name], nesting)))
+      return false;
   }
   return true;
 }
@@ -100,7 +99,8 @@ function differPlainly(a: Fields, b: Fields): boolean {
   for (const name in a) {
     const x = a[name];
     const y = b[name];
-    if (x !== y && typeof x !== 'object' && !Object.is(x, y)) return true;
+    // `===` does not distinguish 0 from −0.
+    if ((x !== y || x === 0) && typeof x !== 'object' && !Object.is(x, y)) return true;
   }
   return false;
 }

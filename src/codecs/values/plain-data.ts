@@ -144,27 +144,6 @@ export function cloneData<A>(value: A): A {
 }
 
 /**
- * Rejects what a copy could miss: accessors at any depth, because a getter may return something else the next time, and
- * properties named by symbols.
- */
-export function refuseHiddenData(value: unknown, code: ErrorCode, visited = new Set<object>()): void {
-  if (typeof value !== 'object' || value === null || visited.has(value)) return;
-  if (!Array.isArray(value) && !isPlainObject(value)) return;
-  visited.add(value);
-  const [symbol] = Object.getOwnPropertySymbols(value);
-  if (symbol !== undefined)
-    throw atPath(new ValueError('UnknownField', 'is named by a symbol, which is not data'), String(symbol), code);
-  for (const [name, property] of Object.entries(Object.getOwnPropertyDescriptors(value))) {
-    try {
-      if (!('value' in property)) throw new ValueError(code, 'is an accessor: rows are data, so give its value');
-      refuseHiddenData(property.value, code, visited);
-    } catch (error) {
-      throw atPath(error, name, code);
-    }
-  }
-}
-
-/**
  * Estimates the size in bytes, for limits and retention: strings count by length, other scalars as 8.
  *
  * @example
@@ -190,7 +169,12 @@ export function sizeOf(value: unknown): number {
 
 /** Freezes plain data deeply, except Dates and bytes, which cannot be frozen. */
 export function freezePlain(value: unknown): void {
-  if (typeof value !== 'object' || value === null || value instanceof Date || value instanceof Uint8Array) return;
-  for (const item of Object.values(value)) freezePlain(item);
+  if (typeof value !== 'object' || value === null) return;
+  if (Array.isArray(value)) for (let i = 0; i < value.length; i++) freezePlain(value[i]);
+  else if (value instanceof Date || value instanceof Uint8Array) return;
+  else {
+    const fields = value as Readonly<Record<string, unknown>>;
+    for (const name in fields) if (typeof fields[name] === 'object') freezePlain(fields[name]);
+  }
   Object.freeze(value);
 }

@@ -22,8 +22,10 @@ export function protect<A>(value: A): A {
 function withProtectedItems(items: readonly unknown[]): readonly unknown[] {
   let copy: unknown[] | undefined;
   for (let i = 0; i < items.length; i++) {
-    const item = protect(items[i]);
-    if (Object.is(item, items[i])) continue;
+    const stored = items[i];
+    if (typeof stored !== 'object') continue;
+    const item = protect(stored);
+    if (item === stored) continue;
     copy ??= [...items];
     copy[i] = item;
   }
@@ -33,8 +35,10 @@ function withProtectedItems(items: readonly unknown[]): readonly unknown[] {
 function withProtectedFields(fields: Readonly<Record<string, unknown>>): object {
   let copy: Record<string, unknown> | undefined;
   for (const name in fields) {
-    const item = protect(fields[name]);
-    if (Object.is(item, fields[name])) continue;
+    const stored = fields[name];
+    if (typeof stored !== 'object') continue;
+    const item = protect(stored);
+    if (item === stored) continue;
     copy ??= { ...fields };
     setOwn(copy, name, item);
   }

@@ -15,6 +15,8 @@ export interface Normalize {
   (value: unknown, limits: TraversalLimits, base?: Readonly<Record<string, unknown>>): unknown;
   /** A faster way for updates, if the codec has fixed fields and no further conditions. */
   readonly patch?: PatchFields | undefined;
+  /** Only for a Standard Schema: whether its output for a row in normal form equals that row. */
+  readonly returnsUnchanged?: (row: Readonly<Record<string, unknown>>) => boolean;
 }
 
 export interface Field {

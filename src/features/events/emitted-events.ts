@@ -1,5 +1,6 @@
 import { ValueError } from '../../codecs/bytes/value-error.js';
-import { freezePlain, refuseHiddenData, sizeOf } from '../../codecs/values/plain-data.js';
+import { refuseHiddenData } from '../../codecs/values/hidden-data.js';
+import { freezePlain, sizeOf } from '../../codecs/values/plain-data.js';
 import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import type { AnyEvent } from '../../log/batch.js';

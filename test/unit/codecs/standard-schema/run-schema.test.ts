@@ -60,6 +60,16 @@ describe('a schema that does not leave its output as it is', () => {
     expect(withField(a, 'production').put({ id: 'u1', a: 'x' }).a).toBe(a.parse('x'));
   });
 
+  it('is refused in development if it changes its input in place', () => {
+    const a = z.custom<number[]>().transform((list) => (list.push(0), list));
+    expect(errorOf(() => withField(a).put({ id: 'u1', a: [] }))).toMatchObject({ code: 'RowInvalid', path: 'a' });
+  });
+
+  it('is accepted if its outputs differ only before they are in normal form', () => {
+    const a = z.custom<object>().transform((value) => ({ ...value, missing: undefined }));
+    expect(withField(a).put({ id: 'u1', a: { b: 1 } })).toStrictEqual({ id: 'u1', a: { b: 1 } });
+  });
+
   it('cannot modify the stored row in an update', () => {
     const a = z.custom<number[]>().transform((list) => (list.push(0), list));
     const { store, put, update } = withField(a, 'production');

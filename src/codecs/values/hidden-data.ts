@@ -1,0 +1,77 @@
+import type { ErrorCode } from '../../platform/errors.js';
+import { atPath, ValueError } from '../bytes/value-error.js';
+import { isPlainObject } from './plain-data.js';
+
+/** Objects that are visited before a search begins to remember them. Most rows have fewer, and so need no set. */
+const UNREMEMBERED = 16;
+
+/** ECMAScript, 20.1.3.9.3. For an element of an array, it takes a sixth of the time of `getOwnPropertyDescriptor`. */
+const lookupGetter = Reflect.get(Object.prototype, '__lookupGetter__') as (this: object, index: number) => unknown;
+
+/** The state of one search. */
+interface Search {
+  readonly code: ErrorCode;
+  count: number;
+  /** Ends cycles, and visits shared objects once. */
+  visited: Set<object> | undefined;
+}
+
+/**
+ * Rejects what a copy could miss: accessors at any depth, because a getter may return something else the next time, and
+ * properties named by symbols.
+ */
+export function refuseHiddenData(value: unknown, code: ErrorCode): void {
+  visit(value, { code, count: 0, visited: undefined });
+}
+
+function visit(value: unknown, search: Search): void {
+  if (typeof value !== 'object' || value === null) return;
+  const isArray = Array.isArray(value);
+  if (!(isArray || isPlainObject(value)) || isRepeated(value, search)) return;
+  const symbols = Object.getOwnPropertySymbols(value);
+  if (symbols.length > 0) {
+    const error = new ValueError('UnknownField', 'is named by a symbol, which is not data');
+    throw atPath(error, String(symbols[0]), search.code);
+  }
+  if (isArray) visitElements(value, search);
+  else visitProperties(value, search);
+}
+
+function isRepeated(value: object, search: Search): boolean {
+  if (++search.count <= UNREMEMBERED) return false;
+  search.visited ??= new Set();
+  if (search.visited.has(value)) return true;
+  search.visited.add(value);
+  return false;
+}
+
+function visitElements(list: readonly unknown[], search: Search): void {
+  let i = 0;
+  try {
+    for (; i < list.length; i++) {
+      if (lookupGetter.call(list, i) !== undefined) throw accessorError(search);
+      if (list[i] === undefined) break;
+      visit(list[i], search);
+    }
+  } catch (error) {
+    throw atPath(error, i, search.code);
+  }
+  // An array with a hole can be far longer than the elements that it has.
+  if (i < list.length) visitProperties(list, search);
+}
+
+function visitProperties(value: object, search: Search): void {
+  for (const name of Object.getOwnPropertyNames(value)) {
+    try {
+      const property = Object.getOwnPropertyDescriptor(value, name);
+      if (property !== undefined && !('value' in property)) throw accessorError(search);
+      visit(property?.value, search);
+    } catch (error) {
+      throw atPath(error, name, search.code);
+    }
+  }
+}
+
+function accessorError({ code }: Search): ValueError {
+  return new ValueError(code, 'is an accessor: rows are data, so give its value');
+}
