@@ -8,9 +8,11 @@ import type { ByteWriter } from '../bytes/byte-writer.js';
 import { ValueError } from '../bytes/value-error.js';
 import { convertingReader } from '../evolution/shape-converter.js';
 import { recordPrefetcher, type PrefetchRecords } from '../shapes/record-prefetcher.js';
+import type { Shape } from '../shapes/shape.js';
 import { writeCanonical } from '../values/canonical-bytes.js';
 import { avscTypeOf } from './avsc-type.js';
 import { canonicalRowWriter, type WriteWithCanonical } from './canonical-row-writer.js';
+import { rowReader } from './row-reader.js';
 import { rowWriter, type Write } from './row-writer.js';
 
 /**
@@ -23,7 +25,7 @@ export const avro: ByteCodec = {
   coder(shape, namespace) {
     const { type, schema } = avscTypeOf(shape, namespace);
     const writeByAvsc: Write = (row, to) => write(type, row, to);
-    const coder = { schema, read: rowReader(type) };
+    const coder = { schema, read: readerOf(shape, type) };
     if (shape.kind !== 'record') return { ...coder, write: writeByAvsc };
     // Compiled when they are first needed: most coders encode either batches or snapshots, or only read.
     let writeRow: Write | undefined;
@@ -58,7 +60,7 @@ export const avro: ByteCodec = {
     };
   },
   resolver: (writer, reader, namespace) =>
-    convertingReader(rowReader(avscTypeOf(writer, namespace).type), writer, reader),
+    convertingReader(readerOf(writer, avscTypeOf(writer, namespace).type), writer, reader),
 };
 
 function writeSeparately(writeRow: Write): WriteWithCanonical {
@@ -85,7 +87,28 @@ function write(type: avsc.Type, row: unknown, to: ByteWriter): void {
   to.at = end;
 }
 
-function rowReader(type: avsc.Type): RowReader {
+function readerOf(shape: Shape, type: avsc.Type): RowReader {
+  const readByAvsc = avscReader(type);
+  if (shape.kind !== 'record') return readByAvsc;
+  const { fields } = type as avsc.types.RecordType;
+  let readRow: RowReader | undefined;
+  return (from) => {
+    readRow ??=
+      rowReader(
+        shape,
+        fields.map((field) => avscReader(field.type)),
+      ) ?? readByAvsc;
+    const { at } = from;
+    try {
+      return readRow(from);
+    } catch {
+      from.at = at;
+      return readByAvsc(from);
+    }
+  };
+}
+
+function avscReader(type: avsc.Type): RowReader {
   return (from) => {
     const { byteOffset } = from.bytes;
     const found = decode(type, from, byteOffset);

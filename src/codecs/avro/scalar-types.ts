@@ -2,6 +2,7 @@ import { ValueError } from '../bytes/value-error.js';
 import { toSmallInteger } from '../values/plain-data.js';
 import { plainToJson, plainFromJson } from '../values/plain-json.js';
 import { truncated, types, type Tap } from './avsc-internals.js';
+import { readSharedText } from './shared-text.js';
 
 /** avsc encodes longs correctly only up to here: beyond, negative ones get the wrong sign, and reading is inexact. */
 const NATIVE_MAX = 2 ** 52;
@@ -17,48 +18,19 @@ export class TextType extends types.StringType {
   }
 }
 
-/** Short strings that were read last. Rows then share those that occur often, such as states and categories. */
-const recent: (string | undefined)[] = Array.from({ length: 1024 });
-
-/** Longer strings are seldom equal. */
-const SHARED_MAX = 12;
-
 export function readText(tap: Tap): string {
   const from = tap.pos;
-  const slot = slotOf(tap.buf, from);
-  const known = slot < 0 ? undefined : recent[slot];
-  if (known !== undefined && isAt(known, tap.buf, from)) {
-    tap.pos = from + 1 + known.length;
-    return known;
+  const shared = readSharedText(tap.buf, from, tap.buf.length);
+  if (shared !== undefined) {
+    tap.pos = from + 1 + shared.length;
+    return shared;
   }
   const text = tap.readString();
   if (text === undefined) throw truncated(tap);
   // avsc reads malformed bytes as replacement characters. Encode the text again to see if they were really written.
   if (text.includes('\ufffd') && !isWritten(text, tap))
     throw new ValueError('Damaged', `has text that is not UTF-8 at byte ${from}`);
-  if (slot >= 0) recent[slot] = text;
   return text;
-}
-
-/** A hash (FNV-1a) of the string at an offset, as an index of `recent`; −1 if it is long or not ASCII. */
-function slotOf(buf: Uint8Array, from: number): number {
-  // The length, doubled by zig-zag encoding. It takes one byte if it is short.
-  const doubled = buf[from]!;
-  const end = from + 1 + (doubled >> 1);
-  if (!(doubled <= 2 * SHARED_MAX) || (doubled & 1) !== 0 || end > buf.length) return -1;
-  let hash = doubled;
-  for (let i = from + 1; i < end; i++) {
-    if (buf[i]! >= 0x80) return -1;
-    hash = Math.imul(hash ^ buf[i]!, 0x01000193);
-  }
-  return (hash ^ (hash >>> 15)) & (recent.length - 1);
-}
-
-/** True if the string at an offset is `text`, which is ASCII. */
-function isAt(text: string, buf: Uint8Array, from: number): boolean {
-  if (buf[from] !== 2 * text.length) return false;
-  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== buf[from + 1 + i]) return false;
-  return true;
 }
 
 /** True if the bytes just read are the UTF-8 of the text. */

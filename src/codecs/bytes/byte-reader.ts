@@ -1,3 +1,4 @@
+import { ASCII_MAX, readAscii } from './ascii.js';
 import { ValueError } from './value-error.js';
 
 /** Rejects malformed UTF-8 and keeps a byte order mark. */
@@ -47,21 +48,26 @@ export class ByteReader {
   }
 
   uint32(): number {
-    const at = this.#pass(4);
-    const { bytes } = this;
-    return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
+    return int32At(this.bytes, this.#pass(4)) >>> 0;
   }
 
   double(): number {
     const at = this.#pass(8);
-    for (let i = 0; i < 8; i++) double.setUint8(i, this.bytes[at + i]!);
+    double.setInt32(0, int32At(this.bytes, at), true);
+    double.setInt32(4, int32At(this.bytes, at + 4), true);
     return double.getFloat64(0, true);
   }
 
   long(): number {
-    const from = this.at;
-    let byte = this.byte();
-    const negative = byte % 2 === 1;
+    const byte = this.byte();
+    return byte < 0x80 ? (byte >>> 1) ^ -(byte & 1) : this.#restOfLong(byte);
+  }
+
+  /** A separate method, so that V8 inlines the other one. */
+  #restOfLong(first: number): number {
+    const from = this.at - 1;
+    let byte = first;
+    const negative = (byte & 1) === 1;
     let value = (byte & 0x7f) >>> 1;
     for (let scale = 64; byte >= 0x80; scale *= 128) {
       byte = this.byte();
@@ -89,10 +95,12 @@ export class ByteReader {
 
   string(): string {
     const from = this.at;
+    const length = this.count();
+    const start = this.#pass(length);
+    const ascii = length <= ASCII_MAX ? readAscii(this.bytes, start, length) : undefined;
     try {
-      return decoder.decode(this.counted());
-    } catch (error) {
-      if (error instanceof ValueError) throw error;
+      return ascii ?? decoder.decode(this.bytes.subarray(start, start + length));
+    } catch {
       throw new ValueError('Damaged', `has text that is not UTF-8 at byte ${from}`);
     }
   }
@@ -104,6 +112,11 @@ export class ByteReader {
     this.at = from + count;
     return from;
   }
+}
+
+/** Four bytes, little-endian. */
+export function int32At(bytes: Uint8Array, at: number): number {
+  return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 }
 
 /** Reads the branch number of an Avro union that has `branches` branches. */

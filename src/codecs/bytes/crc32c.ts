@@ -1,3 +1,5 @@
+import { int32At } from './byte-reader.js';
+
 /** The polynomial of CRC-32C (Castagnoli), reflected, as in RFC 3720. */
 const POLYNOMIAL = 0x82f63b78;
 
@@ -6,6 +8,9 @@ const POLYNOMIAL = 0x82f63b78;
  * twice as fast as eight bytes per step, if the bytes are read as words.
  */
 const TABLES = tables();
+
+/** For fewer bytes, creating a `DataView` takes longer than it saves. */
+const VIEW_BYTES_MIN = 512;
 
 function tables(): Int32Array {
   const table = new Int32Array(16 * 256);
@@ -24,7 +29,10 @@ function tables(): Int32Array {
  */
 export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length, seed = 0): number {
   const whole = from + ((to - from) & ~15);
-  let crc = whole === from ? ~seed : steps(new DataView(bytes.buffer, bytes.byteOffset), from, whole, ~seed);
+  let crc =
+    whole - from < VIEW_BYTES_MIN
+      ? shortSteps(bytes, from, whole, ~seed)
+      : steps(new DataView(bytes.buffer, bytes.byteOffset), from, whole, ~seed);
   for (let i = whole; i < to; i++) crc = (crc >>> 8) ^ TABLES[(crc ^ bytes[i]!) & 0xff]!;
   return ~crc >>> 0;
 }
@@ -38,6 +46,14 @@ function steps(view: DataView, from: number, to: number, seed: number): number {
       ofWord(view.getInt32(i + 4, true), 0xb00) ^
       ofWord(view.getInt32(i + 8, true), 0x700) ^
       ofWord(view.getInt32(i + 12, true), 0x300);
+  return crc;
+}
+
+/** The same without a view, in steps of eight bytes. */
+function shortSteps(bytes: Uint8Array, from: number, to: number, seed: number): number {
+  let crc = seed;
+  for (let i = from; i < to; i += 8)
+    crc = ofWord(crc ^ int32At(bytes, i), 0x700) ^ ofWord(int32At(bytes, i + 4), 0x300);
   return crc;
 }
 

@@ -34,6 +34,15 @@ describe('crc32c', () => {
     for (let cut = 0; cut <= 40; cut++) expect(crc32c(bytes, cut, 40, crc32c(bytes, 0, cut))).toBe(whole);
   });
 
+  it('is the same for short and long ranges as byte by byte', () => {
+    const bytes = Uint8Array.from({ length: 1100 }, (_, i) => (i * i) >> 2).subarray(3);
+    let expected = 0;
+    for (let to = 6; to <= bytes.length; to++) {
+      expected = crc32c(bytes, to - 1, to, expected);
+      expect(crc32c(bytes, 5, to)).toBe(expected);
+    }
+  });
+
   it('can be computed for a range', () => {
     expect(crc32c(ascii('ab123456789cd'), 2, 11)).toBe(0xe3069283);
   });

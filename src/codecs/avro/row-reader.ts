@@ -1,0 +1,95 @@
+import { generateShared } from '../../platform/generated-code.js';
+import { readBranch, type ByteReader } from '../bytes/byte-reader.js';
+import { ValueError } from '../bytes/value-error.js';
+import type { RowReader } from '../schema/byte-codec.js';
+import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';
+import { isInherited, plainObjectClass, toSmallInteger } from '../values/plain-data.js';
+import { readSharedText } from './shared-text.js';
+
+/** The generated function. It does not belong to one table, so it gets the slow readers as an argument. */
+type ReadBySlow = (from: ByteReader, slow: readonly RowReader[]) => unknown;
+
+const SCOPE = { plainObjectClass, readBranch, readDate, readText, readTexts, toSmallInteger };
+
+/**
+ * Compiles a reader of rows that returns the same values as avsc in half the time. It throws for all that is unusual,
+ * such as an integer beyond 2^53: read that row again with avsc, which also names what is damaged. Undefined where code
+ * cannot be generated, and if avsc has to read more than a quarter of the fields.
+ *
+ * @param slow the readers of the fields by avsc, for the types that are not read here
+ */
+export function rowReader({ fields }: RecordShape, slow: readonly RowReader[]): RowReader | undefined {
+  const left = fields.filter(({ shape }) => codeOfRequired(shape) === undefined);
+  if (4 * left.length > fields.length || fields.some(({ name }) => isInherited(name))) return undefined;
+  const read = generateShared<ReadBySlow>(codeOfRow(fields), SCOPE);
+  return read && ((from) => read(from, slow));
+}
+
+function codeOfRow(fields: readonly FieldShape[]): string {
+  const steps = fields.map((field, i) => {
+    const store = `row[${JSON.stringify(field.name)}] = item;`;
+    return `item = ${codeOfValue(field, i)}; ${field.optional ? `if (item !== undefined) ${store}` : store}`;
+  });
+  return `((Plain) => (from, slow) => {
+    const row = new Plain();
+    let item;
+    ${steps.join('\n')}
+    return row;
+  })(plainObjectClass())`;
+}
+
+function codeOfValue({ shape, optional }: FieldShape, i: number): string {
+  const required = codeOfRequired(shape);
+  // The slow reader of an optional field reads the branch, too.
+  if (required === undefined) return `slow[${i}](from)`;
+  return optional ? `(readBranch(from, 2) === 0 ? undefined : ${required})` : required;
+}
+
+/** Undefined for a type that only the slow reader can read. */
+function codeOfRequired(shape: Shape): string | undefined {
+  switch (shape.kind) {
+    case 'string':
+      return 'readText(from)';
+    case 'boolean':
+      return '(from.byte() !== 0)';
+    case 'number':
+      return 'toSmallInteger(from.double())';
+    case 'int':
+      return 'toSmallInteger(from.long())';
+    case 'date':
+      return 'readDate(from)';
+    case 'enum': {
+      const { values } = shape;
+      if (values.some((value) => typeof value !== 'string')) return undefined;
+      return `${JSON.stringify(values)}[readBranch(from, ${values.length})]`;
+    }
+    case 'list':
+      return shape.item.kind === 'string' ? 'readTexts(from)' : undefined;
+    default:
+      return undefined;
+  }
+}
+
+function readText(from: ByteReader): string {
+  const shared = readSharedText(from.bytes, from.at, from.end);
+  if (shared === undefined) return from.string();
+  from.at += 1 + shared.length;
+  return shared;
+}
+
+/** memoir writes a list as one block. */
+function readTexts(from: ByteReader): readonly string[] {
+  const count = from.count();
+  if (count === 0) return [];
+  // oxlint-disable-next-line unicorn/no-new-array -- a growing array reserves room for 17 elements
+  const texts = new Array<string>(count);
+  for (let i = 0; i < count; i++) texts[i] = readText(from);
+  if (from.byte() !== 0) throw new ValueError('Damaged', 'has a list of several blocks');
+  return texts;
+}
+
+function readDate(from: ByteReader): Date {
+  const date = new Date(from.long());
+  if (Number.isNaN(date.getTime())) throw new ValueError('Damaged', 'has a time that no Date holds');
+  return date;
+}
