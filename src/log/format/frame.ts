@@ -1,4 +1,4 @@
-import { ByteReader } from '../../codecs/bytes/byte-reader.js';
+import { ByteReader, int32At } from '../../codecs/bytes/byte-reader.js';
 import { writeUint32, type ByteWriter } from '../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
@@ -44,8 +44,6 @@ export interface Frame {
   readonly offset: number;
   /** A view of the bytes that were read, not a copy. */
   readonly body: Uint8Array;
-  /** The digest of the previous frame. */
-  readonly previous: Uint8Array;
   /** The digest of the frame that this one has replaced, if the next frame refers to that. */
   readonly digest?: Uint8Array;
 }
@@ -66,12 +64,18 @@ export function readFrame(bytes: Uint8Array, at: number, end: number): Frame {
   if (crc32c(bytes, at, at + length - CRC_BYTES) !== uint32At(bytes, at + length - CRC_BYTES))
     throw new ValueError('Damaged', 'has an entry with a wrong checksum');
   const previousAt = at + length - DIGEST_BYTES - CRC_BYTES;
-  const previous = bytes.subarray(previousAt, previousAt + DIGEST_BYTES);
   const flags = uint32At(bytes, at);
   const sealAt = previousAt - (flags >= HAS_SEAL ? DIGEST_BYTES : 0);
   const body = bytes.subarray(at + LENGTH_BYTES, sealAt);
-  const frame = { at, end: at + length, offset: offsetOfBody(body), body, previous };
+  const frame = { at, end: at + length, offset: offsetOfBody(body), body };
   return (flags & IS_DIGEST) === 0 ? frame : { ...frame, digest: bytes.subarray(sealAt, previousAt) };
+}
+
+/** True if a frame names this digest as that of the previous frame. */
+export function follows(bytes: Uint8Array, { end }: Frame, digest: Uint8Array): boolean {
+  const previousAt = end - DIGEST_BYTES - CRC_BYTES;
+  for (let i = 0; i < DIGEST_BYTES; i++) if (bytes[previousAt + i] !== digest[i]) return false;
+  return true;
 }
 
 /** The length of the frame at a position, unverified. @throws a `ValueError` `Damaged` if it cannot be right */
@@ -114,5 +118,5 @@ function lengthAt(bytes: Uint8Array, at: number, end: number): number | undefine
 }
 
 function uint32At(bytes: Uint8Array, at: number): number {
-  return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
+  return int32At(bytes, at) >>> 0;
 }

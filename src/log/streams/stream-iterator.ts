@@ -16,6 +16,10 @@ export interface PositionTracker {
   end(): void;
 }
 
+type Step = IteratorResult<AnyBatch | Marker, undefined>;
+
+const ANSWERED = Promise.resolve();
+
 /**
  * A stream as an async iterator. It reads only on demand, and listens to the log only while a caller waits. After the
  * store has closed, it returns the remaining items and ends.
@@ -27,8 +31,9 @@ export class StreamIterator implements AsyncIterableIterator<AnyBatch | Marker> 
   readonly #tracker: PositionTracker | undefined;
   /** Continues the call of `next` that waits. */
   #wake: (() => void) | undefined;
-  /** The previous call of `next`. */
-  #last: Promise<void> = Promise.resolve();
+  /** The newest call of `next`, and the number of calls that have no answer yet. */
+  #last: Promise<unknown> = ANSWERED;
+  #unanswered = 0;
   #ended = false;
 
   /** @param onEnd called when the iteration ends */
@@ -44,29 +49,40 @@ export class StreamIterator implements AsyncIterableIterator<AnyBatch | Marker> 
   }
 
   /** Calls are answered in order, like those of an async generator. */
-  async next(): Promise<IteratorResult<AnyBatch | Marker, undefined>> {
+  next(): Promise<Step> {
     // At once, so that it counts if the store is closed in the same turn.
     if (!this.#ended) this.#confirm();
-    const turn = this.#last.then(() => this.#pull());
-    this.#last = turn.then(
-      () => undefined,
-      () => undefined,
-    );
+    this.#unanswered++;
+    const turn = this.#last.then(this.#pull, this.#pull);
+    this.#last = turn;
     return turn;
   }
 
-  async #pull(): Promise<IteratorResult<AnyBatch | Marker, undefined>> {
-    while (!this.#ended && this.#tracker?.isClosed !== true) {
-      const item = this.#take();
-      if (item !== undefined) return { done: false, value: item };
-      if (this.#feed.closed) break;
+  /** Not an async function: each further promise takes as long as decoding a row. */
+  readonly #pull = (): Step | Promise<Step> => this.#answer() ?? this.#waitForAnswer();
+
+  async #waitForAnswer(): Promise<Step> {
+    for (;;) {
       await this.#nextChange();
+      const step = this.#answer();
+      if (step !== undefined) return step;
     }
-    return this.return();
+  }
+
+  /** Undefined if the caller has to wait. */
+  #answer(): Step | undefined {
+    const isOver = this.#ended || this.#tracker?.isClosed === true;
+    const item = isOver ? undefined : this.#take();
+    if (item === undefined && !isOver && !this.#feed.closed) return undefined;
+    // Otherwise the last batch would stay in memory.
+    if (--this.#unanswered === 0) this.#last = ANSWERED;
+    if (item !== undefined) return { done: false, value: item };
+    this.#end();
+    return { done: true, value: undefined };
   }
 
   // oxlint-disable-next-line typescript/require-await -- the protocol of async iterators
-  async return(): Promise<IteratorResult<AnyBatch | Marker, undefined>> {
+  async return(): Promise<Step> {
     this.#end();
     return { done: true, value: undefined };
   }

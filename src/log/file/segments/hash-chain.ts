@@ -1,6 +1,5 @@
-import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
-import { readFrame, type Digest, type Frame } from '../../format/frame.js';
+import { follows, readFrame, type Digest, type Frame } from '../../format/frame.js';
 import { SegmentError, type SegmentBlock } from './segment-reader.js';
 
 /** An entry and its digest. */
@@ -26,7 +25,7 @@ export class HashChain implements EntryRef {
     const frame = readFrame(bytes, at, end);
     if (frame.offset !== this.offset + 1)
       throw new ValueError('Damaged', `has entry ${frame.offset} instead of ${this.offset + 1}`);
-    if (!equalBytes(frame.previous, this.digest))
+    if (!follows(bytes, frame, this.digest))
       throw new ValueError('Damaged', `has an entry ${frame.offset} that does not continue the previous one`);
     this.advance(bytes, frame);
     return frame;

@@ -1,7 +1,8 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../../platform/errors.js';
+import { flatten } from '../../../platform/flatten.js';
 import type { LogEntry } from '../../byte-log.js';
-import { readFrame, type Frame } from '../../format/frame.js';
+import { readFrame } from '../../format/frame.js';
 import type { SchemaRange } from '../../indexed-log.js';
 import { compactedError, inFutureError } from '../../position.js';
 import { segmentsIn } from '../files/file-names.js';
@@ -119,7 +120,11 @@ export class SegmentList {
   }
 
   /** The entries between two offsets, inclusive. @throws `OffsetCompacted`, `OffsetInFuture`, `Damaged` */
-  async *read(from: number, to: number): AsyncGenerator<LogEntry> {
+  read(from: number, to: number): AsyncIterable<LogEntry> {
+    return flatten(this.#readBlocks(from, to));
+  }
+
+  async *#readBlocks(from: number, to: number): AsyncGenerator<readonly LogEntry[], void, undefined> {
     let offset = Math.max(1, from);
     if (offset > this.head + 1) throw inFutureError(this, from);
     while (offset <= Math.min(to, this.head)) {
@@ -133,7 +138,7 @@ export class SegmentList {
   }
 
   /** Returns the offset after the last entry that was read. */
-  async *#readSegment(segment: Segment, from: number, to: number): AsyncGenerator<LogEntry, number> {
+  async *#readSegment(segment: Segment, from: number, to: number): AsyncGenerator<readonly LogEntry[], number> {
     const path = `${this.#dir}/${segment.name}`;
     const file = await this.#open(path, from);
     let next = from;
@@ -146,11 +151,9 @@ export class SegmentList {
           if (!(await reader.fill())) throw new SegmentError(`ends before entry ${next}`, reader.position);
           continue;
         }
-        for (const { offset, body } of framesOf(block, next)) {
-          if (offset > to) return next;
-          yield { offset, body, schema: segment.header.schema };
-          next = offset + 1;
-        }
+        const entries = entriesOf(block, next, to, segment.header.schema);
+        next += entries.length;
+        yield entries;
       }
       return next;
     } catch (error) {
@@ -181,18 +184,19 @@ export class SegmentList {
   }
 }
 
-/** Reads and verifies the entries of a block from an offset on. @throws SegmentError */
-function framesOf(block: SegmentBlock, from: number): readonly Frame[] {
-  const frames: Frame[] = [];
+/** Verifies the entries of a block, and returns those between two offsets. @throws SegmentError */
+function entriesOf(block: SegmentBlock, from: number, to: number, schema: LogEntry['schema']): readonly LogEntry[] {
+  const entries: LogEntry[] = [];
   let expected: number | undefined;
   forEachFrame(block, (at) => {
     const frame = readFrame(block.bytes, at, block.end);
-    expected ??= frame.offset;
-    if (frame.offset !== expected || (frames.length === 0 && frame.offset > from))
-      throw new ValueError('Damaged', `has entry ${frame.offset} instead of ${Math.max(expected, from)}`);
+    const { offset, body } = frame;
+    expected ??= offset;
+    if (offset !== expected || (entries.length === 0 && offset > from))
+      throw new ValueError('Damaged', `has entry ${offset} instead of ${Math.max(expected, from)}`);
     expected++;
-    if (frame.offset >= from) frames.push(frame);
+    if (offset >= from && offset <= to) entries.push({ offset, body, schema });
     return frame;
   });
-  return frames;
+  return entries;
 }

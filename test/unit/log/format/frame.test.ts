@@ -3,7 +3,14 @@ import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../../../../src/codecs/bytes/byte-writer.js';
 import { crc32c } from '../../../../src/codecs/bytes/crc32c.js';
 import { hash128 } from '../../../../src/codecs/bytes/hash128.js';
-import { findFrame, FRAME_OVERHEAD_BYTES, NO_DIGEST, readFrame, writeFrame } from '../../../../src/log/format/frame.js';
+import {
+  findFrame,
+  follows,
+  FRAME_OVERHEAD_BYTES,
+  NO_DIGEST,
+  readFrame,
+  writeFrame,
+} from '../../../../src/log/format/frame.js';
 
 /** An entry's body: its offset, and some text. */
 function body(offset: number, text: string): Uint8Array {
@@ -34,9 +41,10 @@ describe('a frame', () => {
     const two = frame(2, 'two', hash128(one));
     const bytes = Uint8Array.of(...one, ...two);
     const first = readFrame(bytes, 0, bytes.length);
-    expect(first).toEqual({ at: 0, end: one.length, offset: 1, body: body(1, 'one'), previous: NO_DIGEST });
+    expect(first).toEqual({ at: 0, end: one.length, offset: 1, body: body(1, 'one') });
     const second = readFrame(bytes, first.end, bytes.length);
-    expect(second).toMatchObject({ offset: 2, end: bytes.length, previous: hash128(one) });
+    expect(second).toMatchObject({ offset: 2, end: bytes.length });
+    expect([first, second].map((read) => follows(bytes, read, hash128(one)))).toEqual([false, true]);
   });
 
   it('is rejected with any bit changed or any other length', () => {
