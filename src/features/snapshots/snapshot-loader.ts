@@ -179,7 +179,9 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
     if (this.#development) freezePlain(row);
     table.prepare(row);
     table.checkKeyLength(row);
-    engine.load(table, table.ensureSlot(key, -1), row);
+    const slot = table.ensureSlot(key, -1);
+    engine.load(table, slot, row);
+    if (slot === table.orderedSlots && (isNext || slot === 0)) table.orderedSlots++;
     this.#hash?.add(tableLabel(name), row);
   }
 

@@ -16,11 +16,19 @@ import type { UniqueConflict, TableIndex } from './table-index.js';
 /** Receives the entry removed last. */
 const removedEntry = new EntryArray(1);
 
+/** The rows of a table, by slot. */
+export interface Slots {
+  readonly rows: ChunkedArray<Row>;
+  /** The slots below this one are in the order of their primary keys. */
+  readonly orderedSlots: number;
+}
+
 /** An index whose keys are fields of the row. An entry's ref is the slot of its row, from which the key is read. */
 export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   readonly tree = new OrderedTree(this);
   readonly history = new IndexHistory<Row>(this);
   readonly #hash: UniqueKeyMap | undefined;
+  readonly #slots: Slots;
   readonly #rows: ChunkedArray<Row>;
   readonly #fields: readonly string[];
   /** Its own fields whose values may not be key parts. */
@@ -38,13 +46,14 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   constructor(
     readonly plan: IndexDefinition,
     shape: Shape,
-    rows: ChunkedArray<Row>,
+    slots: Slots,
     primaryKey: readonly string[],
     readonly place: IndexName,
     hashed: boolean,
   ) {
     assert(plan.fields !== undefined, 'a field index has fields');
-    this.#rows = rows;
+    this.#slots = slots;
+    this.#rows = slots.rows;
     this.width = plan.fields.length;
     // `concat` and `slice` allocate no spare room, unlike a spread and `filter`.
     this.#fields = plan.fields.concat(primaryKey);
@@ -69,7 +78,7 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   }
 
   orderOf(entries: RefList): Int32Array | undefined {
-    return orderByValues(entries, this.#rows, this.#fields, this.width);
+    return orderByValues(entries, this.#rows, this.#slots.orderedSlots, this.#fields, this.width);
   }
 
   keysOf(row: Row): readonly Key[] {

@@ -30,6 +30,8 @@ const sink = new Float64Array(1);
 export class TableState implements KeyMatcher {
   /** By slot; undefined if the slot is free or its row is deleted. */
   readonly rows = new ChunkedArray<Row>();
+  /** The slots below this one are in the order of their primary keys. The loader of a snapshot raises it. */
+  orderedSlots = 0;
   readonly primary: TableIndex;
   readonly registry: IndexRegistry;
   #numbers = NO_FLOATS;
@@ -343,6 +345,7 @@ export class TableState implements KeyMatcher {
     this.#deletedCount--;
     this.#numbers[slot << SLOT_BITS] = -1;
     this.#free.push(slot);
+    this.orderedSlots = Math.min(this.orderedSlots, slot);
   }
 
   #grow(): void {

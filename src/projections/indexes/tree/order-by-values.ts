@@ -18,19 +18,23 @@ const VALUES_SHARE = 8;
  * Sorts entries whose refs are slots of rows, if that is possible without reading their keys often: they are in order,
  * or their rows are in the order of their primary keys, as those of a snapshot, and the fields have few values.
  *
+ * @param orderedSlots the slots below this one are known to be in the order of their primary keys
  * @param fields the fields of the index, of which there are `width`, then those of the primary key
  * @returns the indexes of the entries in order; undefined if another way is faster
  */
 export function orderByValues(
   entries: RefList,
   rows: ChunkedArray<Row>,
+  orderedSlots: number,
   fields: readonly string[],
   width: number,
 ): Int32Array | undefined {
   if (entries.length < ENTRIES_MIN) return undefined;
   const sorted = indexesOf(entries.length);
-  if (areAscending(entries, rows, fields)) return sorted;
-  if (!areAscending(entries, rows, fields.slice(width))) return undefined;
+  const isByPrimaryKey = areRefsAscending(entries, orderedSlots);
+  const isPrimary = width === fields.length;
+  if ((isPrimary && isByPrimaryKey) || areAscending(entries, rows, fields)) return sorted;
+  if (!isByPrimaryKey && !areAscending(entries, rows, fields.slice(width))) return undefined;
   let order: Int32Array | undefined = sorted;
   // The last field first: each pass keeps the order of entries with equal values.
   for (let i = width - 1; i >= 0 && order !== undefined; i--) order = sortedBy(fields[i]!, order, entries, rows);
@@ -41,6 +45,12 @@ function indexesOf(length: number): Int32Array {
   const indexes = new Int32Array(length);
   for (let i = 0; i < length; i++) indexes[i] = i;
   return indexes;
+}
+
+function areRefsAscending(entries: RefList, end: number): boolean {
+  if (entries.refAt(entries.length - 1) >= end) return false;
+  for (let i = 1; i < entries.length; i++) if (entries.refAt(i) < entries.refAt(i - 1)) return false;
+  return true;
 }
 
 function areAscending(entries: RefList, rows: ChunkedArray<Row>, fields: readonly string[]): boolean {
@@ -66,16 +76,28 @@ function sortedBy(field: string, order: Int32Array, entries: RefList, rows: Chun
   const values = new Map<KeyPart, number>();
   const valueOf = new Int32Array(order.length);
   if (!numberValues(field, entries, rows, values, valueOf)) return undefined;
-  const next = new Int32Array(values.size);
-  for (const value of valueOf) next[value]!++;
+  const next = countsOf(valueOf, values.size);
   let start = 0;
   for (const [, value] of [...values].sort(([a], [b]) => compareParts(a, b))) {
     const count = next[value]!;
     next[value] = start;
     start += count;
   }
+  return distributed(order, valueOf, next);
+}
+
+// Each loop is a function of its own, with an index: V8 compiles it while it runs, and then allocates for an iterator.
+
+function countsOf(valueOf: Int32Array, values: number): Int32Array {
+  const counts = new Int32Array(values);
+  for (let i = 0; i < valueOf.length; i++) counts[valueOf[i]!]!++;
+  return counts;
+}
+
+/** @param next by value: the place of its next entry */
+function distributed(order: Int32Array, valueOf: Int32Array, next: Int32Array): Int32Array {
   const result = new Int32Array(order.length);
-  for (const entry of order) result[next[valueOf[entry]!]!++] = entry;
+  for (let i = 0; i < order.length; i++) result[next[valueOf[order[i]!]!]!++] = order[i]!;
   return result;
 }
 
