@@ -62,6 +62,11 @@ export class LiveQuery {
     this.#rows = asRows ? new RowSet(selection, query, parts, charge) : undefined;
   }
 
+  /** Undefined if it is served as a result, or has not been read yet. */
+  get rowSet(): RowSet | undefined {
+    return this.#version.rows && this.#rows;
+  }
+
   *read({ view, moment }: State): Steps<Version> {
     const meter = new QueryMeter(this.#parts, this.#charge);
     this.#charge.add(this.#compiledBytes);

@@ -26,6 +26,8 @@ export interface ResumeParts extends ReadParts {
 export interface Resumer extends Requester {
   readonly user: User;
   queryOf(data: unknown): UserQuery;
+  /** The present rows of a query, if the request subscribes to it again. */
+  rowSetOf(query: UserQuery): RowSet | undefined;
 }
 
 /** The rows that a client holds, and the state that they are of. */
@@ -56,7 +58,9 @@ export function* heldRows(parts: ResumeParts, resume: SyncResume, request: Resum
   const served = queries.filter((query, i) => !held.failed.includes(i) && isServedAsRows(query!.selection));
   const charge = request.charge();
   try {
-    const sets = yield* reader.past(request, position, (view) => rowsIn(view, served as UserQuery[], parts, charge));
+    const sets = yield* reader.past(request, position, (view) =>
+      rowsIn(view, served as UserQuery[], request, parts, charge),
+    );
     return checksumOf(sets) === held.checksum ? { position, sets } : undefined;
   } catch (error) {
     charge.release();
@@ -78,6 +82,7 @@ function validQueryOf(data: unknown, request: Resumer): UserQuery | undefined {
 function* rowsIn(
   view: View<Tables>,
   queries: readonly UserQuery[],
+  request: Resumer,
   parts: ResumeParts,
   charge: Charge,
 ): Steps<RowsVersion[]> {
@@ -85,7 +90,9 @@ function* rowsIn(
   for (const query of queries) {
     const selection = rowSelection(query.selection, parts.policy);
     const { rows } = yield* compileQuery(query.guarded({ selection }))(new Run(view, new QueryMeter(parts, charge)));
-    sets.push(yield* new RowSet(selection, query, parts, charge).replace(rows as readonly unknown[]));
+    const present = request.rowSetOf(query);
+    if (present?.isFlat === true) sets.push(yield* present.earlierVersion(rows as readonly unknown[], charge));
+    else sets.push(yield* new RowSet(selection, query, parts, charge).replace(rows as readonly unknown[]));
   }
   return sets;
 }

@@ -1,4 +1,4 @@
-import { each, type Steps } from '../../entries/internal.js';
+import { each, equalPlain, type Steps } from '../../entries/internal.js';
 import type { Output } from '../resources/output.js';
 import type { Scheduler } from '../resources/scheduler.js';
 import type { HeldRow, RowsVersion } from './row-set.js';
@@ -19,15 +19,16 @@ export function* rowChanges(
   now: readonly RowsVersion[],
 ): Steps<RowChanges> {
   const changes: RowChanges = { put: new Map(), deleted: new Map() };
-  const seen = new Set<string>();
+  // Only those that differ: most rows of a client that resumes have not changed.
+  const found = new Set<string>();
   for (const ids of candidatesOf(old, now)) {
     yield* each(scheduler, ids, (id) => {
-      if (seen.has(id)) return;
-      seen.add(id);
       const before = find(old, id);
       const after = find(now, id);
-      if (after !== undefined && !isSame(before, after)) add(changes.put, after);
-      if (after === undefined && before !== undefined) add(changes.deleted, before);
+      if ((after === undefined ? before === undefined : isSame(before, after)) || found.has(id)) return;
+      found.add(id);
+      if (after === undefined) add(changes.deleted, before!);
+      else add(changes.put, after);
     });
   }
   return changes;
@@ -53,11 +54,7 @@ function find(versions: readonly RowsVersion[], id: string): HeldRow | undefined
 }
 
 function isSame(a: HeldRow | undefined, b: HeldRow): boolean {
-  return a?.hash === b.hash && (a.row === b.row || textOf(a) === textOf(b));
-}
-
-function textOf({ row, encoder }: HeldRow): string {
-  return encoder.encode(row).text;
+  return a?.hash === b.hash && (a.row === b.row || equalPlain(a.encoder.visibleOf(a.row), b.encoder.visibleOf(b.row)));
 }
 
 function add(rows: RowsByTable, held: HeldRow): void {
@@ -76,7 +73,7 @@ export function* writeRowChanges(scheduler: Scheduler, output: Output, { put, de
     }
     if (tables.size > 0) output.write(']}');
   }
-  yield* writeMember('put', put, textOf);
+  yield* writeMember('put', put, ({ row, encoder }) => encoder.textOf(row));
   yield* writeMember('delete', deleted, ({ row, encoder }) => encoder.keyOf(row));
 }
 

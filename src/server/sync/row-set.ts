@@ -43,6 +43,7 @@ export class RowsVersion {
   ) {}
 
   get(id: string): HeldRow | undefined {
+    if (this.replaced === undefined) return this.rows.get(id);
     for (const { replaced } of this.#untilNewest()) if (replaced?.has(id) === true) return replaced.get(id);
     return this.rows.get(id);
   }
@@ -129,6 +130,37 @@ export class RowSet {
     return this.#version;
   }
 
+  /** False if rows have related rows: each read makes new objects of those, so two results share none. */
+  get isFlat(): boolean {
+    return this.#root.related.length === 0;
+  }
+
+  /**
+   * For a flat set that has a version: returns one before it, with the rows that its selection had in another state.
+   * Only the rows that differ are identified and measured.
+   *
+   * @param charge gets the memory of those
+   */
+  *earlierVersion(result: readonly unknown[], charge: Charge): Steps<RowsVersion> {
+    const next = this.#version!;
+    const { encoder } = this.#root;
+    const { added, removed } = yield* this.#differences(result, this.#result);
+    const replaced = new Map<string, HeldRow | undefined>();
+    let { checksum, textBytes } = next;
+    const replace = (row: Row, held: HeldRow | undefined): void => {
+      const id = encoder.idOf(row);
+      if (!replaced.has(id)) charge.add(ROW_BYTES + idBytes(id));
+      const later = replaced.has(id) ? undefined : next.get(id);
+      checksum = (checksum + (held?.hash ?? 0) - (later?.hash ?? 0)) | 0;
+      textBytes += (held?.bytes ?? 0) - (later?.bytes ?? 0);
+      replaced.set(id, held);
+    };
+    const { scheduler } = this.#parts;
+    yield* each(scheduler, added as Iterable<Row>, (row) => replace(row, undefined));
+    yield* each(scheduler, removed as Iterable<Row>, (row) => replace(row, heldRow(row, encoder, 1)));
+    return Object.assign(new RowsVersion(this.#rows, checksum, textBytes), { next, replaced });
+  }
+
   /** Leaves out what both lists have, which is all between two changes. */
   *#differences(old: readonly unknown[], now: readonly unknown[]) {
     if (old.length === 0 || now.length === 0) return { added: now, removed: old };
@@ -159,11 +191,11 @@ export class RowSet {
     const id = encoder.idOf(row);
     const held = this.#rows.get(id);
     if (held?.row === row) return void held.count++;
-    const { hash, bytes } = encoder.encode(row);
-    this.#textBytes += bytes - (held?.bytes ?? 0);
+    const now = heldRow(row, encoder, (held?.count ?? 0) + 1);
+    this.#textBytes += now.bytes - (held?.bytes ?? 0);
     this.#remember(id, held);
-    this.#checksum = (this.#checksum + hash - (held?.hash ?? 0)) | 0;
-    this.#rows.set(id, { row, encoder, hash, bytes, count: (held?.count ?? 0) + 1 });
+    this.#checksum = (this.#checksum + now.hash - (held?.hash ?? 0)) | 0;
+    this.#rows.set(id, now);
     if (this.#version === undefined) checkTextBytes(this.#textBytes, this.#parts.limits);
     if (held === undefined) this.#allocate(ROW_BYTES + idBytes(id));
   }
@@ -201,6 +233,11 @@ export class RowSet {
     const replaced = (this.#version.replaced ??= new Map<string, HeldRow | undefined>());
     if (!replaced.has(id)) replaced.set(id, held);
   }
+}
+
+function heldRow(row: Row, encoder: PartEncoder, count: number): HeldRow {
+  const { hash, bytes } = encoder.measure(row);
+  return { row, encoder, hash, bytes, count };
 }
 
 /** Refuses a subscription whose whole state leaves no room in a message for the others of its stream. */

@@ -15,6 +15,7 @@ import type { Charge } from '../resources/memory-account.js';
 import { isIndexDropped } from '../resources/state-reader.js';
 import { Inbox } from './inbox.js';
 import { LiveQuery, type LiveQueryParts, type Version } from './live-query.js';
+import type { RowSet } from './row-set.js';
 import type { State } from './timeline.js';
 
 /** What the subscriptions of a hub share. */
@@ -83,6 +84,10 @@ export class Subscription {
   /** False until it has been read. */
   get hasVersion(): boolean {
     return this.#version !== undefined;
+  }
+
+  get rowSet(): RowSet | undefined {
+    return this.#live?.rowSet;
   }
 
   get hasFailed(): boolean {

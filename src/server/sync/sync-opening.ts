@@ -12,7 +12,7 @@ import type { Slot } from './channel.js';
 import { Connection } from './connection.js';
 import type { Hub, Interest } from './hub.js';
 import { textBytesOf } from './live-query.js';
-import { canResumeFrom, heldRows, waitForToken, type ResumeParts } from './resume.js';
+import { canResumeFrom, heldRows, waitForToken, type ResumeParts, type Resumer } from './resume.js';
 import { Subscription } from './subscription.js';
 
 const CHANGED: Reply = {
@@ -110,11 +110,9 @@ export class SyncOpening {
   *#open(connection: Connection, interest: Interest): Steps<void> {
     const { store } = this.#parts;
     const { resume, replaces } = this.#request;
-    const { user, signal } = this.#context;
     try {
-      if (signal.aborted) return;
-      const resumer = { user, signal, charge: () => this.#charge(), queryOf: (data: unknown) => this.#queryOf(data) };
-      const held = resume && (yield* heldRows(this.#parts, resume, resumer));
+      if (this.#context.signal.aborted) return;
+      const held = resume && (yield* heldRows(this.#parts, resume, this.#resumer(interest)));
       yield* this.#hub.feed.catchUp();
       // Asked at each attempt, since an erasure may come in between.
       const versions = () =>
@@ -124,6 +122,18 @@ export class SyncOpening {
     } finally {
       this.#releaseCharges();
     }
+  }
+
+  #resumer({ slots }: Interest): Resumer {
+    const { user, signal } = this.#context;
+    const subscriptions = slots.filter((slot) => slot instanceof Subscription);
+    return {
+      user,
+      signal,
+      charge: () => this.#charge(),
+      queryOf: (data) => this.#queryOf(data),
+      rowSetOf: ({ key }) => subscriptions.find(({ query }) => query.key === key)?.rowSet,
+    };
   }
 
   /** A charge whose refusal does not end the request. */

@@ -168,6 +168,32 @@ describe('resuming', () => {
     expect([type, put, deleted]).toEqual(['delta', { projects: [{ id: 'a' }] }, { tickets: [[2]] }]);
   });
 
+  it.each([
+    ['without related rows', TICKETS],
+    ['with related rows', { ...TICKETS, with: { project: true } }],
+  ])('sends only the rows that differ, and writes the JSON of no others: %s', async (_, query) => {
+    const store = deskStore();
+    store.transact((tx) => [4, 5, 6].map((id) => tx.tickets.insert(ticket(id))));
+    const { mirror } = await synced([query], {}, store);
+    await mirror.close();
+    store.transact((tx) => [
+      tx.tickets.update(1, { title: 'new' }),
+      tx.tickets.delete(2),
+      tx.tickets.insert(ticket(7)),
+    ]);
+    store.transact((tx) => tx.tickets.update(4, { cost: 99 }));
+    const written = vi.spyOn(JSON, 'stringify');
+    onTestFinished(() => written.mockRestore());
+    const { type, put, delete: deleted } = await (await servedDesk({}, store).as('ada').sync([query], mirror)).next();
+    expect([type, put, deleted]).toEqual([
+      'delta',
+      { tickets: [{ ...seen(1), title: 'new' }, seen(7)] },
+      { tickets: [[2]] },
+    ]);
+    const rows = written.mock.calls.map(([value]) => value).filter((value) => value?.title !== undefined);
+    expect(new Set(rows.map(({ id }) => id))).toEqual(new Set([1, 7]));
+  });
+
   type Synced = Awaited<ReturnType<typeof synced>>;
   const otherRules = { access: { ...deskAccess, tickets: { read: { project: 'a' }, hide: ['cost'] } } };
   const changed = (change: (resume: { token: string }) => object) => (desk: Synced) => {
