@@ -89,7 +89,7 @@ export class RequestContext {
   /** Call after a wait, before anything runs for the user. @throws the reason if the request has aborted */
   check(): void {
     // The timer can be late.
-    if (this.#expires <= platform.clock()) this.abort(loginExpired());
+    if (this.#expires !== Infinity && this.#expires <= platform.clock()) this.abort(loginExpired());
     if (this.isAborted) this.signal.throwIfAborted();
   }
 

@@ -154,7 +154,7 @@ export class Engine {
    */
   changes<A>(make: (table: TableState, before: Row | undefined, after: Row | undefined) => A, from = 0): A[] {
     const rollbackLog = this.#rollbackLog;
-    // A growing array allocates room for 17 elements at the first push, and most batches have one change.
+    // Most batches have one change.
     if (rollbackLog.length === from + 1) {
       const table = rollbackLog.tableAt(from);
       return [make(table, rollbackLog.beforeAt(from), table.rows.at(rollbackLog.slotAt(from)))];
@@ -170,7 +170,8 @@ export class Engine {
       const isFirst = rollbackLog.previousAt(position) < 0;
       if (isFirst ? before !== after : !equalRows(before, after)) changes.push(make(table, before, after));
     }
-    return changes;
+    // The log keeps the list. A growing array has room for 17 elements or more, and a copy has no spare room.
+    return changes.slice();
   }
 
   /** Ends the transaction and returns the version that sees its writes. */

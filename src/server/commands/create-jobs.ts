@@ -46,12 +46,12 @@ export function* createJobs(
     const command = findCommand(settings.commands, wire, body.isSingle ? '' : commandPath(i));
     const { values, bytes } = sizes[i]!;
     const unread = refusalUnread(wire, values, retentionMs, limits);
-    const start = platform.elapsed();
+    const start = values > MANY_VALUES ? platform.elapsed() : undefined;
     const { input, refusal } =
       unread === undefined ? readInput(command, wire, settings) : { input: undefined, refusal: unread };
     const digest = body.digests?.get(wire.name) ?? command.digest;
     const isInputInvalid = unread === undefined && refusal?.path !== undefined;
-    if (isInputInvalid && values > MANY_VALUES) request.noteInvalid(platform.elapsed() - start);
+    if (isInputInvalid && start !== undefined) request.noteInvalid(platform.elapsed() - start);
     if (isInputInvalid && digest !== command.digest)
       throw definitionsDiffer(`the input of ${wire.name}`, `${commandPath(i)}.input`);
     const after = body.commands[i - 1]?.id;
