@@ -17,7 +17,7 @@ import { runs } from '../../../support/setup/runs.js';
 
 const strings = fc.oneof(texts, fc.string({ maxLength: 70, size: 'max' }));
 
-/** Each type that the compiled reader knows. The second use of one enum would be a reference, which it does not know. */
+/** Each type that the compiled reader knows. An enum that is used twice would be a reference, which it leaves out. */
 const typesOf = (prefix: string) => ({
   [`${prefix}text`]: { codec: t.string, values: strings },
   [`${prefix}flag`]: { codec: t.boolean, values: fc.boolean() },
