@@ -24,6 +24,16 @@ export function collect(): void {
   }
 }
 
+/** Resolves when the process has used next to no processor time for a while, so its background work is done. */
+export async function untilIdle(): Promise<void> {
+  for (let pause = 0; pause < PAUSES_MAX; pause++) {
+    const before = process.cpuUsage();
+    await sleep(PAUSE_MS);
+    const { user, system } = process.cpuUsage(before);
+    if ((user + system) / 1000 < IDLE_MS) return;
+  }
+}
+
 /** A closed store stays reachable until its background work has had a turn, which can be one in 16. */
 const SETTLING_TURNS = 64;
 

@@ -18,7 +18,7 @@ const PEERS = ['memoir', 'sqlite'];
 const USAGE = `npm run bench:network -- [options]
   --only a,b          some of ${PARTS.join(', ')}
   --peers a,b         some of ${PEERS.join(', ')}, for the transfers
-  --rounds 3          rounds of the transfers and the client
+  --rounds 5          rounds of the transfers and the client
   --mode production   memoir's mode, in the server and the client
   --publish           writes the tables to ${PAGE}
   --smoke             small sizes, memoir alone: only checks that everything runs`;
@@ -75,7 +75,7 @@ if (values.help) {
   const parts = listOf(values.only, PARTS, PARTS);
   const peers = listOf(values.peers, smoke ? ['memoir'] : PEERS, PEERS);
   const [mode] = listOf(values.mode, ['production'], MODES);
-  const rounds = wholeOf('rounds', values.rounds, smoke ? 1 : 3, 1);
+  const rounds = wholeOf('rounds', values.rounds, smoke ? 1 : 5, 1);
   const jobs = jobsOf(smoke ? SMOKE : FULL, peers, rounds, mode!).filter(({ part }) => parts.includes(part));
   const versions = jobs.some((job) => job['peer'] === 'sqlite') ? { 'better-sqlite3': sqliteVersion() } : {};
   build();

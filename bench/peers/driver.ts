@@ -29,7 +29,7 @@ const WARM_RANGES = 5000;
 const withoutMemory: Gauge = { heap: () => 0, collect };
 
 /** Keeps the warm-up stores reachable: V8 discards compiled code when the last object of a class is collected. */
-const warmedUp: Peer[] = [];
+const warmedUp: Run[] = [];
 
 /** Runs a peer twice with few rows as a warm-up, and then measures it. */
 async function drive(order: Order): Promise<Measured> {
@@ -46,9 +46,9 @@ async function drive(order: Order): Promise<Measured> {
       ranges: Math.min(WARM_RANGES, warm),
     };
     const idle: Gauge = { heap: () => 0, collect: () => {} };
-    const peer = make();
-    warmedUp.push(peer);
-    await new Run(peer, all.slice(0, warm + Math.floor(warm / 5)), limited(plan, kind), idle, kind.format).go();
+    const run = new Run(make(), all.slice(0, warm + Math.floor(warm / 5)), limited(plan, kind), idle, kind.format);
+    warmedUp.push(run);
+    await run.go();
   }
   const lookups = Math.min(200_000, 20 * order.rows);
   const plan: Plan = { rows: order.rows, cap: order.cap, only: order.only, lookups, ranges: RANGES };

@@ -69,6 +69,8 @@ export interface Gauge {
 /** Runs all workloads on a peer. */
 export class Run {
   readonly measured: Measured = { ns: {}, checks: {}, bytes: {} };
+  /** The store from the snapshot. V8 discards the code that was compiled for its rows when they are collected. */
+  restored: Peer | undefined;
   readonly #peer: Peer;
   readonly #plan: Plan;
   readonly #gauge: Gauge;
@@ -292,13 +294,12 @@ export class Run {
     let bytes: Uint8Array = new Uint8Array();
     await this.#timeSlices(write, count, async () => (bytes = await this.#peer.serialise!()));
     this.measured.bytes[write] = bytes.length / count;
-    let restored: Peer | undefined;
     await this.#timeSlices(restore, count, async () => {
-      restored = await this.#peer.restore!(bytes);
-      restored.finish?.();
+      this.restored = await this.#peer.restore!(bytes);
+      this.restored.finish?.();
     });
-    const again = restored!.read((reader) => reader.scanById());
-    restored!.close();
+    const again = this.restored!.read((reader) => reader.scanById());
+    this.restored!.close();
     if (again.hash !== hash || again.count !== count)
       throw new Error('the restored store has other rows than the original');
   }

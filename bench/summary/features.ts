@@ -11,13 +11,11 @@ const heap = 2048;
 const MODE_HEADS = MODES.map((mode) => MODE_TITLES[mode]);
 
 export const schemas: Group = {
-  rounds: 1,
   measure: ({ few, times }, round) => inTurn('codecs', [{ part: 'schemas', rows: few, times, heap }], round),
   report: schemasReport,
 };
 
 export const live: Group = {
-  rounds: 3,
   measure({ smoke }, round) {
     const { alone, others, affected } = casesOf(smoke);
     const orders = [alone, others, affected].flatMap((order) => MODES.map((mode) => ({ ...order, mode })));
@@ -37,7 +35,6 @@ export const live: Group = {
 };
 
 export const projections: Group = {
-  rounds: 1,
   measure({ few: rows }, round) {
     const folds = FOLDS.flatMap((fold) => MODES.map((mode) => ({ part: 'folds', rows, heap, fold, mode })));
     return inTurn('projections', [...folds, { part: 'rebuild', rows, heap, fold: 'none' }], round);
@@ -52,7 +49,6 @@ const SNAPSHOTS = [
 ] as const;
 
 export const snapshots: Group = {
-  rounds: 3,
   measure({ usual: rows }, round) {
     const orders = SNAPSHOTS.map((options) => ({ part: 'snapshot', rows, heap, ...options }));
     return inTurn('snapshots', orders, round);
@@ -81,7 +77,6 @@ export const snapshots: Group = {
 const MACHINES = ['memoir', 'memoir, default mode', 'go-memdb'];
 
 export const fsm: Group = {
-  rounds: 3,
   prepare: () => ({ go: prepareGo()['go']! }),
   measure({ usual }, round) {
     const orders = MACHINES.map((peer) => ({ part: 'apply', rows: usual / 2, heap, peer, group: 1 }));

@@ -4,8 +4,6 @@ import type { Sizes } from './sizes.js';
 
 /** Measurements that are compared with each other, and the tables that show them. */
 export interface Group {
-  /** The number of rounds, if time allows. */
-  readonly rounds: number;
   /** Installs and builds other stores, before the clock starts. Returns their versions. */
   prepare?(sizes: Sizes): Readonly<Record<string, string>>;
   /** @param round from 1 */
@@ -19,7 +17,7 @@ export function inTurn(bench: string, orders: readonly Order[], round: number): 
   return rotated(orders, round).map((order) => measure(bench, order, round));
 }
 
-/** Runs each job for all of its own rounds. */
-export function allRounds(bench: string, jobs: readonly Job[]): readonly Sample[] {
-  return jobs.flatMap(({ rounds, ...order }) => Array.from({ length: rounds }, (_, i) => measure(bench, order, i + 1)));
+/** Runs the jobs of a round in the given order, each as often as it says. */
+export function inOrder(bench: string, jobs: readonly Job[], round: number): readonly Sample[] {
+  return jobs.flatMap(({ rounds, ...order }) => Array.from({ length: rounds }, () => measure(bench, order, round)));
 }

@@ -9,38 +9,40 @@ import { report as historyReport } from '../history/report.js';
 import { heapFor, memoryJobs } from '../scale/jobs.js';
 import { report as scaleReport } from '../scale/report.js';
 import { fsm, live, projections, schemas, snapshots } from './features.js';
-import { allRounds, type Group } from './group.js';
+import { inOrder, type Group } from './group.js';
 import { memdb, others } from './in-memory.js';
+import { layers } from './layers.js';
 import { available, commits, opening } from './on-disk.js';
 
 const scale: Group = {
-  rounds: 1,
-  measure: ({ usual, many }) =>
-    allRounds('scale', [{ part: 'operations', rows: many, heap: heapFor(many), rounds: 1 }, ...memoryJobs(usual)]),
+  measure({ usual, many }, round) {
+    // Memory is the same in each round.
+    const memory = round === 1 ? memoryJobs(usual) : [];
+    return inOrder('scale', [{ part: 'operations', rows: many, heap: heapFor(many), rounds: 1 }, ...memory], round);
+  },
   report: scaleReport,
 };
 
 const history: Group = {
-  rounds: 1,
-  measure({ versions, times }) {
+  measure({ versions, times }, round) {
     const jobs = historyJobs(versions, times).filter(({ part }) => part !== 'opening' && part !== 'compacting');
-    return allRounds('history', jobs);
+    return inOrder('history', jobs, round);
   },
   report: historyReport,
 };
 
 const stored: Group = {
-  rounds: 1,
   prepare: (sizes) => prepare(available(['better-sqlite3'], sizes)),
-  measure(sizes) {
+  measure(sizes, round) {
     const hasSqlite = available(['better-sqlite3'], sizes).length > 0;
-    return allRounds('history', storedJobs(sizes.logs, Math.min(3, sizes.times), hasSqlite));
+    // All rounds read the same logs.
+    const jobs = storedJobs(sizes.logs, 1, hasSqlite).filter(({ part }) => part !== 'storedWrite' || round === 1);
+    return inOrder('history', jobs, round);
   },
   report: historyReport,
 };
 
 const cluster: Group = {
-  rounds: 1,
   async measure({ seconds, smoke }, round) {
     const samples: Sample[] = [];
     const load = { clients: 60, warmup: seconds, seconds: Math.max(0.5, seconds) };
@@ -56,20 +58,19 @@ const cluster: Group = {
 };
 
 const postgres: Group = {
-  rounds: 1,
-  measure: ({ seconds, smoke }) =>
+  measure: ({ seconds }) =>
     withDatabase('postgres', false, ([url]) =>
-      measureTransfers({ url: url!, clients: 60, rounds: smoke ? 1 : 3, warmup: seconds, seconds: seconds / 2 }),
+      measureTransfers({ url: url!, clients: 60, rounds: 1, warmup: seconds / 2, seconds }),
     ),
   report: clusterReport,
 };
 
-/** All groups. When time is short, the earlier ones get their further rounds. */
 export const GROUPS: Readonly<Record<string, Group>> = {
   memdb,
   opening,
   commits,
   others,
+  layers,
   snapshots,
   fsm,
   live,

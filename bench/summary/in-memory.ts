@@ -48,7 +48,6 @@ export function speedup(figures: Figures, peer: string, workload: Workload): Rat
 }
 
 export const memdb: Group = {
-  rounds: 3,
   prepare: ({ usual }) => preparePeers([GO], usual),
   measure: ({ usual: rows }, round) =>
     measurePeers([...MEMOIRS, GO], { rows, only: ALL, memory: round === 1, lockstep: true }, round),
@@ -77,12 +76,11 @@ export const memdb: Group = {
   },
 };
 
-const OTHERS = [...MEMOIRS, 'native-map', 'better-sqlite3', 'tanstack-db', 'lokijs'];
+const OTHERS = [...MEMOIRS, 'native-map', GO, 'better-sqlite3', 'tanstack-db', 'lokijs'];
 const COMMON: readonly Workload[] = ['W1', 'W2', 'W4a', 'W5hit', 'W6', 'W7', 'W8'];
 const othersOf = ({ smoke }: Sizes) => (smoke ? OTHERS.filter(isInstalled) : OTHERS);
 
 export const others: Group = {
-  rounds: 3,
   prepare: (sizes) => preparePeers(othersOf(sizes), sizes.few),
   measure: (sizes, round) => measurePeers(othersOf(sizes), { rows: sizes.few, only: COMMON, memory: false }, round),
   report(figures) {

@@ -8,8 +8,8 @@ import { watchSteal } from '../harness/steal.js';
 import { listOf, wholeOf } from '../peers/options.js';
 import { GROUPS } from './groups.js';
 import { rewritePages, sectionsOf } from './pages.js';
-import { checkPublishable, merged, readPublished, writePublished, type Summary } from './published.js';
-import { runInTime } from './schedule.js';
+import { checkPublishable, merged, readPublished, ROUNDS_MIN, writePublished, type Summary } from './published.js';
+import { runRounds } from './schedule.js';
 import { FULL, SMOKE, type Sizes } from './sizes.js';
 
 const NAMES = Object.keys(GROUPS);
@@ -17,25 +17,19 @@ const NAMES = Object.keys(GROUPS);
 const USAGE = `npm run bench -- [options]
   --publish               store the run in bench/results, and rewrite the figures in the documentation
   --only a,b              some of ${NAMES.join(', ')}
-  --minutes 12            time for measuring; every group gets one round, and more while there is time
-  --rounds 9              the most rounds of the groups that have several; the default is 3
+  --rounds 9              the rounds of each group; the default is 1, and to publish, ${ROUNDS_MIN} or more
   --dir bench/results     the disk to measure; a temporary folder is created there
   --smoke                 small sizes: only checks that everything runs`;
 
 const text = { type: 'string' } as const;
 const flag = { type: 'boolean', default: false } as const;
 const { values } = parseArgs({
-  options: { only: text, minutes: text, rounds: text, dir: text, publish: flag, smoke: flag, help: flag },
+  options: { only: text, rounds: text, dir: text, publish: flag, smoke: flag, help: flag },
 });
 
 /** Measures the groups. The run is saved after each round, so that an interrupted one keeps its samples. */
-async function measured(names: readonly string[], sizes: Sizes): Promise<Summary> {
-  const seconds = 60 * wholeOf('minutes', values.minutes, 12, 1);
-  const tasks = names.map((name) => {
-    const group = GROUPS[name]!;
-    const rounds = group.rounds === 1 ? 1 : wholeOf('rounds', values.rounds, sizes.smoke ? 1 : group.rounds, 1);
-    return { name, rounds, measure: (round: number) => group.measure(sizes, round) };
-  });
+async function measured(names: readonly string[], sizes: Sizes, rounds: number): Promise<Summary> {
+  const tasks = names.map((name) => ({ name, measure: (round: number) => GROUPS[name]!.measure(sizes, round) }));
   if (loadavg()[0]! > 1) console.error('The machine is busy: other work distorts the results.');
   build();
   const origin = originOf(
@@ -46,15 +40,16 @@ async function measured(names: readonly string[], sizes: Sizes): Promise<Summary
   const elapsed = () => (performance.now() - begin) / 1000;
   const summary = (): Summary => ({ ...origin, steal: stealSoFar(), groups });
   await inFolder(resolve(values.dir ?? RESULTS), () =>
-    runInTime(tasks, {
-      elapsed,
-      seconds,
-      onRound(name, samples, round, took) {
+    runRounds(tasks, {
+      rounds,
+      onRound(name, samples, round) {
         groups[name] = [...(groups[name] ?? []), ...samples];
         save({ bench: 'summary', smoke: sizes.smoke, ...summary() });
-        console.error(`== ${name}, round ${round}: ${took.toFixed(0)} s; ${elapsed().toFixed(0)} s in all`);
+        console.error(`== ${name}, round ${round}: ${elapsed().toFixed(0)} s since the start`);
       },
       onError(name, error) {
+        // Or its tables would be published with fewer rounds.
+        delete groups[name];
         console.error(`== ${name} has failed:`, error);
         process.exitCode = 1;
       },
@@ -69,7 +64,9 @@ async function main(): Promise<void> {
   const kept = publish && values.only !== undefined ? readPublished() : undefined;
   if (publish && smoke) throw new Error('a smoke run cannot be published');
   if (publish) checkPublishable(originOf({}).commit, kept);
-  const summary = merged(kept, await measured(names, smoke ? SMOKE : FULL));
+  const least = publish ? ROUNDS_MIN : 1;
+  const rounds = wholeOf('rounds', values.rounds, least, least);
+  const summary = merged(kept, await measured(names, smoke ? SMOKE : FULL, rounds));
   if (publish) {
     writePublished(summary);
     rewritePages(summary);

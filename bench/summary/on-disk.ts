@@ -32,7 +32,6 @@ async function measureCommits(peers: readonly string[], writers: number, seconds
 }
 
 export const commits: Group = {
-  rounds: 3,
   prepare: (sizes) => prepare(available(STORES, sizes)),
   async measure(sizes, round) {
     const peers = [...MEMOIRS, ...available(STORES, sizes)];
@@ -59,7 +58,6 @@ export const commits: Group = {
 };
 
 export const opening: Group = {
-  rounds: 3,
   prepare: (sizes) => prepare(available([SQLITE], sizes)),
   measure(sizes, round) {
     const [rows, sqlite] = [sizes.many, available([SQLITE], sizes)];

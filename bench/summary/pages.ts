@@ -4,12 +4,16 @@ import { join } from 'node:path';
 
 import { Figures, shownOrigin } from '../harness/figures.js';
 import { ROOT } from '../harness/launch.js';
+import { chart } from './chart.js';
 import { GROUPS } from './groups.js';
 import { headline } from './headline.js';
 import type { Summary } from './published.js';
 
 /** The pages with generated sections. */
 export const PAGES = ['README.md', 'docs/performance.md', 'docs/history-performance.md'];
+
+/** The picture in the README. */
+export const CHART = 'docs/images/peers.svg';
 
 /** A generated section. Its name is that of a group, `headline`, `machine` or `origin`. */
 export const SECTION = /<!-- (\w+):begin -->[^]*?<!-- \1:end -->/g;
@@ -26,6 +30,11 @@ export function sectionsOf(summary: Summary): Readonly<Record<string, string>> {
     machine: `Measured on ${shownOrigin(summary)}.`,
     origin: originOf(summary),
   };
+}
+
+/** The SVG of the chart; undefined if the run lacks its figures. */
+export function chartOf({ groups: { others } }: Summary): string | undefined {
+  return others && chart(new Figures(others));
 }
 
 function originOf(summary: Summary): string {
@@ -50,5 +59,7 @@ export function rewritePages(summary: Summary | undefined): void {
     const path = join(ROOT, page);
     writeFileSync(path, withSections(readFileSync(path, 'utf8'), sections));
   }
+  const svg = summary && chartOf(summary);
+  if (svg !== undefined) writeFileSync(join(ROOT, CHART), svg);
   execFileSync('npx', ['oxfmt', ...PAGES], { cwd: ROOT, stdio: ['ignore', 2, 2] });
 }

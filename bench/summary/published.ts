@@ -10,6 +10,9 @@ export interface Summary extends Origin {
   readonly groups: Readonly<Record<string, readonly Sample[]>>;
 }
 
+/** With fewer rounds, the noise of a machine can reverse a comparison. */
+export const ROUNDS_MIN = 5;
+
 const PATH = join(RESULTS, 'published.json');
 
 /** The run that the documentation shows. */

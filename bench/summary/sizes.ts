@@ -23,7 +23,7 @@ export const FULL: Sizes = {
   versions: 300_000,
   logs: [100_000, 1_000_000],
   seconds: 2,
-  times: 7,
+  times: 3,
   smoke: false,
 };
 

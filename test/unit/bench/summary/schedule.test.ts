@@ -1,37 +1,29 @@
 import { expect, it } from 'vitest';
 
-import { runInTime } from '../../../../bench/summary/schedule.js';
+import { runRounds } from '../../../../bench/summary/schedule.js';
 
-/** Runs tasks of three rounds with the given durations. One without a duration fails. */
-async function roundsOf(durations: Record<string, number | undefined>, seconds: number) {
-  let now = 0;
+/** Runs three rounds of tasks, each of which fails in the given round. */
+async function roundsOf(failures: Record<string, number | undefined>) {
   const seen: string[] = [];
-  const tasks = Object.entries(durations).map(([name, duration]) => ({
+  const tasks = Object.entries(failures).map(([name, failing]) => ({
     name,
-    rounds: 3,
-    measure() {
-      if (duration === undefined) throw new Error('broken');
-      now += duration;
+    measure(round: number) {
+      if (round === failing) throw new Error('broken');
       return [];
     },
   }));
-  await runInTime(tasks, {
-    elapsed: () => now,
-    seconds,
+  await runRounds(tasks, {
+    rounds: 3,
     onRound: (name, _, round) => seen.push(`${name}${round}`),
     onError: (name) => seen.push(`${name} failed`),
   });
   return seen.join(', ');
 }
 
-it('gives further rounds to the earlier groups, and what is left to those that still fit', async () => {
-  expect(await roundsOf({ a: 10, b: 20, c: 2 }, 57)).toBe('a1, b1, c1, a2, a3, c2, c3');
-});
-
-it('gives each group one round, however late it is', async () => {
-  expect(await roundsOf({ a: 10, b: 20 }, 5)).toBe('a1, b1');
+it('runs every group in each round', async () => {
+  expect(await roundsOf({ a: undefined, b: undefined })).toBe('a1, b1, a2, b2, a3, b3');
 });
 
 it('goes on after a group has failed, and does not repeat it', async () => {
-  expect(await roundsOf({ a: undefined, b: 1 }, 100)).toBe('a failed, b1, b2, b3');
+  expect(await roundsOf({ a: 2, b: undefined })).toBe('a1, b1, a failed, b2, b3');
 });
