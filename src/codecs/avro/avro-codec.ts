@@ -90,14 +90,10 @@ function write(type: avsc.Type, row: unknown, to: ByteWriter): void {
 function readerOf(shape: Shape, type: avsc.Type): RowReader {
   const readByAvsc = avscReader(type);
   if (shape.kind !== 'record') return readByAvsc;
-  const { fields } = type as avsc.types.RecordType;
+  // Compiled at the first row: most coders only write.
   let readRow: RowReader | undefined;
   return (from) => {
-    readRow ??=
-      rowReader(
-        shape,
-        fields.map((field) => avscReader(field.type)),
-      ) ?? readByAvsc;
+    readRow ??= rowReader(shape, fieldReaders(type)) ?? readByAvsc;
     const { at } = from;
     try {
       return readRow(from);
@@ -106,6 +102,11 @@ function readerOf(shape: Shape, type: avsc.Type): RowReader {
       return readByAvsc(from);
     }
   };
+}
+
+/** Functions that read the fields of a record by avsc. */
+function fieldReaders(type: avsc.Type): readonly RowReader[] {
+  return (type as avsc.types.RecordType).fields.map((field) => avscReader(field.type));
 }
 
 function avscReader(type: avsc.Type): RowReader {

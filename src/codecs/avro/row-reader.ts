@@ -12,7 +12,7 @@ type ReadBySlow = (from: ByteReader, slow: readonly RowReader[]) => unknown;
 const SCOPE = { plainObjectClass, readBranch, readDate, readText, readTexts, toSmallInteger };
 
 /**
- * Compiles a reader of rows that returns the same values as avsc in half the time. It throws for all that is unusual,
+ * Compiles a reader of rows that returns the same values as avsc, but faster. It throws for all that is unusual,
  * such as an integer beyond 2^53: read that row again with avsc, which also names what is damaged. Undefined where code
  * cannot be generated, and if avsc has to read more than a quarter of the fields.
  *

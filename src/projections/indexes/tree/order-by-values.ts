@@ -86,7 +86,7 @@ function sortedBy(field: string, order: Int32Array, entries: RefList, rows: Chun
   return distributed(order, valueOf, next);
 }
 
-// Each loop is a function of its own, with an index: V8 compiles it while it runs, and then allocates for an iterator.
+// Each loop is a separate function: V8 compiles a long loop while it runs, and knows nothing of what follows.
 
 function countsOf(valueOf: Int32Array, values: number): Int32Array {
   const counts = new Int32Array(values);
