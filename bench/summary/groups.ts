@@ -11,7 +11,6 @@ import { report as scaleReport } from '../scale/report.js';
 import { fsm, live, projections, schemas, snapshots } from './features.js';
 import { inOrder, type Group } from './group.js';
 import { memdb, others } from './in-memory.js';
-import { layers } from './layers.js';
 import { available, commits, opening } from './on-disk.js';
 
 const scale: Group = {
@@ -70,7 +69,6 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   opening,
   commits,
   others,
-  layers,
   snapshots,
   fsm,
   live,

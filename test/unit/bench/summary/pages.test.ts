@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { GROUPS } from '../../../../bench/summary/groups.js';
-import { PAGES, SECTION, sectionsOf, withSections } from '../../../../bench/summary/pages.js';
+import { chartOf, PAGES, SECTION, sectionsOf, withSections } from '../../../../bench/summary/pages.js';
 import { checkPublishable, merged, readPublished } from '../../../../bench/summary/published.js';
 import { root } from '../../../support/repository/repository.js';
 
@@ -65,6 +65,27 @@ describe('a page', () => {
 
   it('keeps no figures of a group that the run lacks', () => {
     expect(withSections(page, sectionsOf(run()))).toMatch(/opening:begin -->\n\nNot measured/);
+  });
+});
+
+describe('the chart', () => {
+  it('has bars in proportion to the median rates, and none for a store that was not measured', () => {
+    const sample = (peer: string, round: number, ns: number) => ({
+      order: { part: 'peers', rows: 1000, heap: 1, peer },
+      round,
+      figures: { W1: ns, W2: ns, W4a: ns, W5hit: ns, W6: ns, W7: ns },
+    });
+    const others = [1000, 9000, 2000].flatMap((ns, i) => [sample('memoir', i, ns), sample('go-memdb', i, 5 * ns)]);
+    const svg = chartOf(run({ others }))!;
+    const bars = [...svg.matchAll(/<rect x="\d+" y="\d+" width="(\d+)".*\n<text.*>(.*)</g)].map(([, ...bar]) => bar);
+    expect(bars).toEqual(
+      Array.from({ length: 6 }, () => [
+        ['165', '500'],
+        ['33', '100'],
+      ]).flat(),
+    );
+    expect(svg).toContain('1,000 rows and four indexes. Longer is faster. Medians of 3 rounds.');
+    expect(svg).not.toContain('LokiJS');
   });
 });
 
