@@ -8,7 +8,7 @@ const PANELS: readonly (readonly [Workload, title: string])[] = [
   ['W2', 'Insert: transactions per ms'],
   ['W4a', 'Update: transactions per ms'],
   ['W5hit', 'Get by id: rows per ms'],
-  ['W6', 'Find by two fields: rows per ms'],
+  ['W6', 'Find by key: rows per ms'],
   ['W7', 'Range of 100: ranges per ms'],
 ];
 
