@@ -44,6 +44,7 @@ describe('a frame', () => {
     expect(first).toEqual({ at: 0, end: one.length, offset: 1, body: body(1, 'one') });
     const second = readFrame(bytes, first.end, bytes.length);
     expect(second).toMatchObject({ offset: 2, end: bytes.length });
+    expect([first, second].map((read) => follows(bytes, read, NO_DIGEST))).toEqual([true, false]);
     expect([first, second].map((read) => follows(bytes, read, hash128(one)))).toEqual([false, true]);
   });
 
