@@ -56,8 +56,8 @@ function visitElements(list: readonly unknown[], search: Search): void {
   } catch (error) {
     throw atPath(error, i, search.code);
   }
-  // An array with a hole can be far longer than the elements that it has.
-  if (i < list.length) visitProperties(list, search);
+  // An array with a hole can be far longer than the elements that it has. Without one, it can have named properties.
+  if (i < list.length || Object.getOwnPropertyNames(list).length > list.length + 1) visitProperties(list, search);
 }
 
 function visitProperties(value: object, search: Search): void {

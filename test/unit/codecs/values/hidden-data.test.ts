@@ -23,6 +23,8 @@ describe('hidden data', () => {
     ['a setter without a getter', Object.defineProperty({}, 'a', { set: never, enumerable: true }), 'a'],
     ['a getter as an element', { list: withGetter([1, 2], 1) }, 'list.1'],
     ['a setter as an element', { list: Object.defineProperty([1, 2], 1, { set: never }) }, 'list.1'],
+    ['a getter as a named property of an array', { list: withGetter([1, 2], 'sum') }, 'list.sum'],
+    ['such a getter beside a hole', withGetter(Object.assign([], { 1: 2 }), 'sum'), 'sum'],
     ['a getter after an undefined element', [undefined, withGetter({}, 'a')], '1.a'],
     ['a getter at the end of a huge sparse array', withGetter([], 2 ** 32 - 2), String(2 ** 32 - 2)],
     ['a symbol of an array', { list: Object.assign([1], { [Symbol('s')]: 1 }) }, 'list.Symbol(s)'],
