@@ -82,7 +82,8 @@ const othersOf = ({ smoke }: Sizes) => (smoke ? OTHERS.filter(isInstalled) : OTH
 
 export const others: Group = {
   prepare: (sizes) => preparePeers(othersOf(sizes), sizes.few),
-  measure: (sizes, round) => measurePeers(othersOf(sizes), { rows: sizes.few, only: COMMON, memory: false }, round),
+  measure: (sizes, round) =>
+    measurePeers(othersOf(sizes), { rows: sizes.few, only: COMMON, memory: false, lockstep: true }, round),
   report(figures) {
     const orders = OTHERS.flatMap((peer) => figures.find('peers', { peer }) ?? []);
     const rows = COMMON.map((name) => [TITLES[name], ...orders.map((order) => digits(figures.median(order, name)))]);
