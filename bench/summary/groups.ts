@@ -57,10 +57,12 @@ const cluster: Group = {
 };
 
 const postgres: Group = {
-  measure: ({ seconds }) =>
-    withDatabase('postgres', false, ([url]) =>
+  async measure({ seconds }, round) {
+    const samples = await withDatabase('postgres', false, ([url]) =>
       measureTransfers({ url: url!, clients: 60, rounds: 1, warmup: seconds / 2, seconds }),
-    ),
+    );
+    return samples.map((sample) => ({ ...sample, round }));
+  },
   report: clusterReport,
 };
 
