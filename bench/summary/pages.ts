@@ -12,7 +12,7 @@ import type { Summary } from './published.js';
 /** The pages with generated sections. */
 export const PAGES = ['README.md', 'docs/performance.md', 'docs/history-performance.md'];
 
-/** Where publishing writes the chart. */
+/** The chart of the README. */
 export const CHART = 'docs/images/peers.svg';
 
 /** A generated section. Its name is that of a group, `headline`, `machine` or `origin`. */

@@ -3,9 +3,10 @@ import { join } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
 
+import { Figures } from '../../../../bench/harness/figures.js';
 import { GROUPS } from '../../../../bench/summary/groups.js';
-import { chartOf, PAGES, SECTION, sectionsOf, withSections } from '../../../../bench/summary/pages.js';
-import { checkPublishable, merged, readPublished } from '../../../../bench/summary/published.js';
+import { CHART, chartOf, PAGES, SECTION, sectionsOf, withSections } from '../../../../bench/summary/pages.js';
+import { checkPublishable, merged, readPublished, ROUNDS_MIN } from '../../../../bench/summary/published.js';
 import { root } from '../../../support/repository/repository.js';
 
 const textOf = (page: string) => readFileSync(join(root, page), 'utf8');
@@ -36,6 +37,20 @@ describe('the figures in the documentation', () => {
 
   it.each(PAGES)('have no negative or undefined value: %s', (page) => {
     expect(textOf(page).match(/\| +(?:-\d|NaN|Infinity|undefined).*/g)).toBe(null);
+  });
+
+  it('are those of the chart in the README', () => {
+    expect(textOf(CHART), 'Run npm run bench:pages').toBe(chartOf(published!));
+    expect(textOf('README.md')).toContain(`](${CHART})`);
+  });
+
+  it.each(Object.keys(GROUPS))('have enough rounds: %s', (group) => {
+    const samples = published!.groups[group]!;
+    const figures = new Figures(samples);
+    // Memory is the same in each round, and all rounds read the same logs.
+    const once = new Set(['plainRows', 'rowMemory', 'versionMemory', 'storedWrite']);
+    const timed = samples.filter(({ order }) => !once.has(order.part));
+    expect(timed.filter(({ order }) => figures.rounds(order) < ROUNDS_MIN)).toEqual([]);
   });
 
   it('show every group of the run', () => {
