@@ -11,9 +11,10 @@ import type { Charge } from '../resources/memory-account.js';
 import type { Slot } from './channel.js';
 import { Connection } from './connection.js';
 import type { Hub, Interest } from './hub.js';
-import { textBytesOf } from './live-query.js';
-import { canResumeFrom, heldRows, waitForToken, type ResumeParts, type Resumer } from './resume.js';
+import { textBytesOf, type Version } from './live-query.js';
+import { canResumeFrom, heldRows, waitForToken, type HeldRows, type ResumeParts, type Resumer } from './resume.js';
 import { Subscription } from './subscription.js';
+import { firstDeltaBytes } from './update-writer.js';
 
 const CHANGED: Reply = {
   status: 200,
@@ -108,25 +109,45 @@ export class SyncOpening {
   }
 
   *#open(connection: Connection, interest: Interest): Steps<void> {
-    const { store } = this.#parts;
     const { resume, replaces } = this.#request;
+    const subscriptions = interest.slots.filter((slot) => slot instanceof Subscription);
     try {
       if (this.#context.signal.aborted) return;
-      const held = resume && (yield* heldRows(this.#parts, resume, this.#resumer(interest)));
+      let held = resume && (yield* heldRows(this.#parts, resume, this.#resumer(subscriptions)));
+      if (held && !(yield* this.#hasRoomForDelta(held, subscriptions))) held = undefined;
       yield* this.#hub.feed.catchUp();
-      // Asked at each attempt, since an erasure may come in between.
-      const versions = () =>
-        held && canResumeFrom(held.position, store) ? held.sets.map((rows) => ({ rows })) : undefined;
-      yield* this.#hub.open(connection, interest, versions);
+      yield* this.#hub.open(connection, interest, () => this.#versionsOf(held));
       if (replaces) this.#hub.catchUp(connection);
     } finally {
       this.#releaseCharges();
     }
   }
 
-  #resumer({ slots }: Interest): Resumer {
+  /** The old rows stay in memory while a delta is written, so a whole state can fit where a delta does not. */
+  *#hasRoomForDelta({ sets }: HeldRows, subscriptions: readonly Subscription[]): Steps<boolean> {
+    yield* this.#hub.feed.catchUp();
+    const versions = yield* Subscription.versionsOf(subscriptions);
+    if (versions === undefined) return true;
+    const bytes = yield* firstDeltaBytes(this.#parts.scheduler, sets, versions);
+    try {
+      using room = this.#charge();
+      room.add(bytes);
+      return true;
+    } catch (error) {
+      if (error instanceof ProblemError) return false;
+      throw error;
+    }
+  }
+
+  /** Asked at each attempt, since an erasure may come in between. A whole state gets the memory of the old rows. */
+  #versionsOf(held: HeldRows | undefined): readonly Version[] | undefined {
+    if (held && canResumeFrom(held.position, this.#parts.store)) return held.sets.map((rows) => ({ rows }));
+    this.#releaseCharges();
+    return undefined;
+  }
+
+  #resumer(subscriptions: readonly Subscription[]): Resumer {
     const { user, signal } = this.#context;
-    const subscriptions = slots.filter((slot) => slot instanceof Subscription);
     return {
       user,
       signal,

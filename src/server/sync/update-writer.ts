@@ -4,11 +4,14 @@ import type { SyncError, SyncStart } from '../../protocol/sync.js';
 import { NDJSON } from '../reads/stream-formats.js';
 import type { Output } from '../resources/output.js';
 import type { Scheduler } from '../resources/scheduler.js';
-import type { Version } from './live-query.js';
+import { textBytesOf, type Version } from './live-query.js';
 import { checksumOf, rowChanges, writeRowChanges } from './row-changes.js';
 import type { RowsVersion } from './row-set.js';
 import type { Moment } from './timeline.js';
 import type { Tokens } from './tokens.js';
+
+/** Room for the position, the token and `start` of a first message. */
+const HEAD_BYTES = 4096;
 
 /** What the clients of a channel have: a version for each of their subscriptions. */
 export interface ClientState {
@@ -57,6 +60,19 @@ export class UpdateWriter {
     const token = this.#tokens.tokenOf(this.digest, { ...position, checksum: checksumOf(rowsOf(versions)), failed });
     return JSON.stringify({ type, position, token, ...(lastErasure > 0 && { lastErasure }) }).slice(0, -1);
   }
+}
+
+/** About the size of the first message for a client that holds some rows. A deleted row counts whole. */
+export function* firstDeltaBytes(
+  scheduler: Scheduler,
+  held: readonly RowsVersion[],
+  versions: readonly Version[],
+): Steps<number> {
+  const { put, deleted } = yield* rowChanges(scheduler, held, rowsOf(versions));
+  let bytes = HEAD_BYTES;
+  for (const rows of [...put.values(), ...deleted.values()]) for (const row of rows) bytes += row.bytes + 1;
+  for (const version of versions) if (version.rows === undefined) bytes += textBytesOf(version);
+  return bytes;
 }
 
 function rowsOf(versions: readonly Version[]): RowsVersion[] {

@@ -1,4 +1,6 @@
 /** What the scheduler and the account of memory mean for queries and subscriptions. */
+import { isDeepStrictEqual } from 'node:util';
+
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
@@ -148,6 +150,34 @@ describe('memory', () => {
     const mirror = await as('ada').sync([...thirds, FIRST]);
     expect(await mirror.next()).toMatchObject({ subscription: 2, problem: exceeds('memoryPerUser', 413) });
     expect((await mirror.next()).put.tickets).toHaveLength(81);
+  });
+
+  describe('that suffices to subscribe also does to resume, if need be with a whole state', () => {
+    const long = 'x'.repeat(200);
+    type Tx = Parameters<Parameters<ReturnType<typeof deskStore>['transact']>[0]>[0];
+    const insert = (tx: Tx, i: number) => tx.tickets.insert(ticket(5000 + i, 'a', long));
+    const update = (tx: Tx, i: number) => tx.tickets.update(10 + i, { title: `${long}!` });
+    it.each([
+      ['inserts', TICKETS, 0, insert],
+      ['updates', TICKETS, 1000, update],
+      ['deletes and inserts', TICKETS, 1000, (tx: Tx, i: number) => [tx.tickets.delete(10 + i), insert(tx, i)]],
+      ['updates of rows with related rows', { ...TICKETS, with: { project: true } }, 1000, update],
+    ])('after %s', async (_, query, count, change) => {
+      const { as, store } = desk(count, {}, {}, long);
+      const before = await as('ada').sync([query]);
+      await before.next();
+      store.transact((tx) => range(1000).map((i) => change(tx, i)));
+      const types = new Set();
+      for (let memoryPerUser = 500_000; memoryPerUser < 1_500_000; memoryPerUser += 100_000) {
+        const ada = () => servedDesk({ limits: { memoryPerUser, msPerQuery: Infinity } }, store).as('ada');
+        const fresh = await ada().sync([query]);
+        if ((await fresh.next()).type !== 'state') continue;
+        const resumed = await ada().sync([query], before);
+        types.add((await resumed.next()).type);
+        expect(isDeepStrictEqual(resumed.rows, fresh.rows)).toBe(true);
+      }
+      expect([...types]).toEqual(['state', 'delta']);
+    });
   });
 
   it('for rows counts with their keys', async () => {
