@@ -116,7 +116,7 @@ export class SyncOpening {
       let held = resume && (yield* heldRows(this.#parts, resume, this.#resumer(subscriptions)));
       if (held && !(yield* this.#hasRoomForDelta(held, subscriptions))) held = undefined;
       yield* this.#hub.feed.catchUp();
-      yield* this.#hub.open(connection, interest, () => this.#versionsOf(held));
+      yield* this.#hub.open(connection, interest, () => this.#baseOfDelta(held));
       if (replaces) this.#hub.catchUp(connection);
     } finally {
       this.#releaseCharges();
@@ -139,8 +139,11 @@ export class SyncOpening {
     }
   }
 
-  /** Asked at each attempt, since an erasure may come in between. A whole state gets the memory of the old rows. */
-  #versionsOf(held: HeldRows | undefined): readonly Version[] | undefined {
+  /**
+   * Returns what the client holds. If it needs a whole state, releases the memory of its old rows instead. Called at
+   * each attempt, since an erasure may come in between.
+   */
+  #baseOfDelta(held: HeldRows | undefined): readonly Version[] | undefined {
     if (held && canResumeFrom(held.position, this.#parts.store)) return held.sets.map((rows) => ({ rows }));
     this.#releaseCharges();
     return undefined;

@@ -62,7 +62,7 @@ export class UpdateWriter {
   }
 }
 
-/** About the size of the first message for a client that holds some rows. A deleted row counts whole. */
+/** Estimates the size of the first delta. Each row counts with its comma, and a deleted one with all its fields. */
 export function* firstDeltaBytes(
   scheduler: Scheduler,
   held: readonly RowsVersion[],

@@ -21,7 +21,7 @@ const notes = table(t.strict({ id: t.number, ticket: t.number, author: t.string,
   primaryKey: 'id',
   references: { ticket: { fields: ['ticket'], to: () => tickets, onDelete: 'cascade' } },
 });
-const deskTables = { projects, members, tickets, notes };
+export const deskTables = { projects, members, tickets, notes };
 
 const isMember = (user: { id: string }) => ({ $has: { members: { user: user.id } } });
 

@@ -4,12 +4,12 @@ import { isDeepStrictEqual } from 'node:util';
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { createStore, table } from '../../../src/entries/index.js';
+import { createStore, table, type Transaction } from '../../../src/entries/index.js';
 import { serve } from '../../../src/entries/server.js';
 import { MemoryAccount } from '../../../src/server/resources/memory-account.js';
 import { turn, useSteppingClock, watchJobs } from '../../support/servers/scheduling.js';
 import { authenticate } from '../../support/servers/served-bank.js';
-import { callerOf, deskStore, seen, servedDesk, ticket } from '../../support/servers/served-desk.js';
+import { callerOf, deskStore, seen, servedDesk, ticket, type deskTables } from '../../support/servers/served-desk.js';
 
 const TICKETS = { from: 'tickets' };
 const FIRST = { from: 'tickets', where: { id: 1 } };
@@ -152,9 +152,9 @@ describe('memory', () => {
     expect((await mirror.next()).put.tickets).toHaveLength(81);
   });
 
-  describe('that suffices to subscribe also does to resume, if need be with a whole state', () => {
+  describe('that is enough to subscribe is enough to resume, with a whole state if a delta does not fit', () => {
     const long = 'x'.repeat(200);
-    type Tx = Parameters<Parameters<ReturnType<typeof deskStore>['transact']>[0]>[0];
+    type Tx = Transaction<typeof deskTables>;
     const insert = (tx: Tx, i: number) => tx.tickets.insert(ticket(5000 + i, 'a', long));
     const update = (tx: Tx, i: number) => tx.tickets.update(10 + i, { title: `${long}!` });
     it.each([
