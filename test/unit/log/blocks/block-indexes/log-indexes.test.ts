@@ -2,6 +2,8 @@ import * as t from 'io-ts';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 
 import { createStore, openStore, table } from '../../../../../src/entries/index.js';
+import { runNumberOf } from '../../../../../src/log/blocks/block-indexes/run-builder.js';
+import { decodeBlock } from '../../../../../src/log/blocks/block.js';
 import { sharedLog } from '../../../../../src/log/blocks/shared-log.js';
 import { platform } from '../../../../../src/platform/platform.js';
 import { SeededRandom } from '../../../../../src/testing/cluster/seeded-random.js';
@@ -29,14 +31,16 @@ class CountingMedium extends BlockMedium {
     return found.map(([, first, last]) => [Number(first), Number(last)] as const).sort(([a], [b]) => a - b);
   }
 
-  /** Resolves when the runs follow each other, from the oldest block to near the newest. */
+  /** Resolves when the runs follow each other, from the oldest block on, and only the unfinished run is missing. */
   async indexed(pattern?: RegExp) {
+    const runNumberAt = (index: number) => runNumberOf(decodeBlock(this.blocks.get(index)!, index));
     const isDone = () => {
       const runs = this.runs(pattern);
       const follows = runs.every(([first, last], i) =>
         i === 0 ? first <= this.first && last >= this.first : first === runs[i - 1]![1] + 1,
       );
-      return follows && (runs.at(-1)?.[1] ?? 0) >= this.last - 12;
+      const firstUnindexed = (runs.at(-1)?.[1] ?? this.first - 1) + 1;
+      return follows && runNumberAt(firstUnindexed) === runNumberAt(this.last);
     };
     await expect.poll(isDone, { interval: 2 }).toBe(true);
   }
@@ -262,12 +266,14 @@ it('finds a row by the key that a migration gives it', async () => {
   const { medium, store } = await filled();
   await store.close();
   const migrate = { cards: { 2: (row: { id: string }) => ({ ...row, id: row.id.toUpperCase() }) } };
-  await pay(await medium.store({ migrate }), 'RARE', 200);
+  const writer = await medium.store({ migrate });
+  await pay(writer, 'RARE', 200);
   await medium.indexed(/\w\/runs\/(\d+)-(\d+)/);
+  await writer.close();
   const reader = await medium.store({ migrate, readOnly: true });
   medium.reads = 0;
   expect([await historyOf(reader, 'RARE'), await historyOf(reader, 'rare')]).toEqual([[...RARE, 200], []]);
-  expect(medium.reads).toBeLessThan(60);
+  expect(medium.reads).toBeLessThan(30);
 });
 
 it.each([1, 2, 3])(
