@@ -12,7 +12,7 @@ import {
   unlink,
   type FileHandle,
 } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { dirname, resolve, toNamespacedPath } from 'node:path';
 
 import { platform } from '../../../platform/platform.js';
 import { BlockingWrites } from './blocking-writes.js';
@@ -27,11 +27,11 @@ export const nodeDisk: Disk = {
   async makeDir(path) {
     const first = await mkdir(path, { recursive: true });
     if (first === undefined) return;
-    // each new folder is an entry of its parent, which has to be synced as well
-    const top = dirname(resolve(first));
-    for (let parent = dirname(resolve(path)); ; parent = dirname(parent)) {
-      await nodeDisk.syncDir(parent);
-      if (parent === top) return;
+    // Each new folder is an entry of its parent. Windows returns `first` with the prefix `\\?\`.
+    const top = toNamespacedPath(resolve(first));
+    for (let made = toNamespacedPath(resolve(path)); made !== dirname(made); made = dirname(made)) {
+      await nodeDisk.syncDir(dirname(made));
+      if (made === top) return;
     }
   },
   list: (path) => readdir(path),
