@@ -1,10 +1,9 @@
-import { existsSync } from 'node:fs';
 import { request, type IncomingMessage } from 'node:http';
-import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 
 import { MemoirError } from '../entries/index.js';
-import { SOCKET_NAME, socketPath, type ControlAnswer, type ControlRequest, type Reply } from './messages.js';
+import type { ControlAnswer, ControlRequest, Reply } from './messages.js';
+import { systemEndpoint } from './system-endpoint.js';
 
 /** No program listens: there is no socket, or the program that made it has ended. */
 const NOBODY: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'ECONNREFUSED'];
@@ -29,15 +28,14 @@ const NOBODY: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'ECONNREFUSED'];
 export async function askProgram(dir: string, message: ControlRequest): Promise<ControlAnswer | undefined> {
   let response: IncomingMessage;
   try {
+    const socketPath = await systemEndpoint().find(dir);
     response = await new Promise((resolve, reject) => {
-      const call = request({ socketPath: socketPath(dir), method: 'POST' }, resolve);
+      const call = request({ socketPath, method: 'POST' }, resolve);
       call.on('error', reject).end(serialize(message));
     });
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    // From a folder nearer to it, the program may have made a socket whose path is too long here.
-    const hasNone = code === 'OptionInvalid' && !existsSync(join(dir, SOCKET_NAME));
-    if (hasNone || NOBODY.includes(code)) return undefined;
+    if (NOBODY.includes(code)) return undefined;
     if (code !== 'ECONNRESET' && code !== 'EPIPE') throw error;
     const advice = 'repeat the request when it runs again, which changes nothing twice';
     throw new MemoirError('OutcomeUnknown', `the program ended before it answered: ${advice}`, { cause: error });

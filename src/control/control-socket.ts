@@ -1,19 +1,11 @@
-import { chmod, mkdtemp, rename, rm, stat } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { basename, join, resolve } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 
 import { MemoirError, messageOf, type MergePreview } from '../entries/index.js';
 import { equalPlain } from '../entries/internal.js';
-import {
-  socketPath,
-  type AnyTables,
-  type ControlAnswer,
-  type ControlRequest,
-  type KeyedRow,
-  type Reply,
-} from './messages.js';
+import type { AnyTables, ControlAnswer, ControlRequest, KeyedRow, Reply } from './messages.js';
+import { systemEndpoint } from './system-endpoint.js';
 
 /** A store with a durable log, from `openStore`. */
 export interface ControlledStore {
@@ -55,7 +47,7 @@ const REQUEST_BYTES_MAX = 2 ** 28;
 
 /**
  * Lets `memoir import` and `memoir undo` write through this program while it has the data folder open. They reach it by
- * the socket `control.sock` in that folder, which only the same user can open.
+ * the socket `control.sock` in that folder, or on Windows by a named pipe. Only the same user can send requests.
  *
  * @param store a store with a log in files
  * @param options `dir`: its data folder
@@ -85,23 +77,22 @@ export async function openControlSocket(
   store: ControlledStore | ControlledSyncStore,
   options: { readonly dir: string },
 ): Promise<ControlSocket> {
-  if (process.platform === 'win32')
-    throw new MemoirError('OptionInvalid', 'openControlSocket needs a Unix socket in the folder, which Windows lacks');
   const { dir } = options;
   if (typeof dir !== 'string' || dir === '')
     throw new MemoirError('OptionInvalid', 'openControlSocket needs { dir }, the data folder of the store');
   if (typeof (store as Partial<ControlledStore> | undefined)?.undo !== 'function')
     throw new MemoirError('OptionInvalid', 'openControlSocket needs a store that can be written, from openStore');
-  // Absolute, because the program may change its working folder.
-  const path = resolve(socketPath(dir));
   const server = createServer((request, response) => void answerRequest(store, request, response));
   const unasked = connectionsWithoutRequest(server);
-  const inode = await listen(server, dir, path);
+  const withdraw = await systemEndpoint()
+    .open(server, dir)
+    .catch((error: unknown) => {
+      server.close();
+      throw error;
+    });
   server.unref();
   const end = async (): Promise<void> => {
-    // A program that has taken over the folder may have replaced the socket by its own.
-    const present = await stat(path).catch(() => undefined);
-    if (present?.ino === inode) await rm(path, { force: true });
+    await withdraw();
     // Ends when the requests that run have been answered.
     await new Promise<void>((done) => {
       server.close(() => done());
@@ -111,28 +102,6 @@ export async function openControlSocket(
   let ended: Promise<void> | undefined;
   const close = async (): Promise<void> => (ended ??= end());
   return { close, [Symbol.asyncDispose]: close };
-}
-
-/** Creates the socket, and returns its inode. */
-async function listen(server: Server, dir: string, path: string): Promise<number> {
-  // Nobody else can open it before its permissions are set. The new name replaces the socket of a crashed program.
-  const hidden = await mkdtemp(join(dir, 'control-'));
-  try {
-    const first = socketPath(dir, join(basename(hidden), 's'));
-    await new Promise<void>((done, reject) => {
-      server.once('error', reject);
-      server.listen(first, done);
-    });
-    await chmod(first, 0o600);
-    const { ino } = await stat(first);
-    await rename(first, path);
-    return ino;
-  } catch (error) {
-    server.close();
-    throw error;
-  } finally {
-    await rm(hidden, { recursive: true, force: true });
-  }
 }
 
 /** The connections that have not sent a whole request. `close` must not wait for them: their process may be stopped. */

@@ -1,7 +1,4 @@
-import { join, relative, resolve } from 'node:path';
-
 import {
-  MemoirError,
   type ErrorCode,
   type ErrorFields,
   type MergePreview,
@@ -62,19 +59,3 @@ export interface ControlAnswer {
 export type Reply =
   | { readonly answer: ControlAnswer }
   | { readonly code: ErrorCode; readonly message: string; readonly reason?: ErrorFields['reason'] };
-
-/** The longest path of a socket, in bytes: `sun_path` has 104 on macOS and 108 on Linux, with a final zero. */
-const PATH_BYTES_MAX = 103;
-
-/** The name of the socket in a data folder. */
-export const SOCKET_NAME = 'control.sock';
-
-/** The path of a socket in a data folder, relative to the working folder if that is shorter. */
-export function socketPath(dir: string, name = SOCKET_NAME): string {
-  const absolute = resolve(dir, name);
-  const short = relative('', join(dir, name));
-  const path = short.length < absolute.length ? short : absolute;
-  if (Buffer.byteLength(path) <= PATH_BYTES_MAX) return path;
-  const message = `the path ${path} is too long for a socket: change to the data folder or one above it first`;
-  throw new MemoirError('OptionInvalid', message, { path: 'dir' });
-}
