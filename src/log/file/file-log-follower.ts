@@ -395,6 +395,6 @@ async function syncIfAllowed(sync: () => Promise<void>): Promise<void> {
   try {
     await sync();
   } catch (error) {
-    if (!SYNC_REFUSED.some((code) => hasCode(error, code))) throw error;
+    if (!hasCode(error, ...SYNC_REFUSED)) throw error;
   }
 }

@@ -7,7 +7,7 @@
 //   jobs/<job>           the progress of a `forEach`
 //   lock/                the lock of the one process that uses the root
 
-import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FileLogPlan } from '../../log/file/file-log.js';
 import { toMemoirError } from '../../log/file/files/file-errors.js';
@@ -24,6 +24,7 @@ import { beingDeletedError } from '../store-names.js';
 import { FolderCopies } from './folder-copies.js';
 import { folderJobs } from './folder-jobs.js';
 import { fromFileName, toFileName } from './folder-names.js';
+import { removeFolder } from './remove-folder.js';
 import { WakeFiles } from './wake-files.js';
 
 export interface FolderCatalogOptions {
@@ -161,7 +162,7 @@ export class FolderCatalog implements Catalog {
     if (this.#claimed.has(name) || this.copies.isExporting(name)) return false;
     await this.#wakeFiles.set(name, Infinity);
     for (const part of ['stores', 'deleted']) {
-      await rm(this.#pathOf(part, name), { recursive: true, force: true });
+      await removeFolder(this.#pathOf(part, name));
       await this.#disk.syncDir(this.#pathOf(part));
     }
     this.#deleted.delete(name);

@@ -1,4 +1,3 @@
-import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { RestoreBackupOptions } from '../../log/file/backup/folder-backups.js';
@@ -9,6 +8,7 @@ import { platform } from '../../platform/platform.js';
 import { existsError } from '../fleet/copy-checks.js';
 import type { ImportedStore, StoreCopies } from '../fleet/fleet-types.js';
 import { toFileName } from './folder-names.js';
+import { removeFolder } from './remove-folder.js';
 
 export interface FolderCopiesParts {
   readonly root: string;
@@ -35,7 +35,7 @@ export class FolderCopies implements StoreCopies {
 
   /** Removes what a crash has left. Call it with the lock of the root. */
   removeUnfinished(): Promise<void> {
-    return rm(this.#importsDir, { recursive: true, force: true });
+    return removeFolder(this.#importsDir);
   }
 
   /** Its files must then stay, or the copy could lack some. */
@@ -63,7 +63,7 @@ export class FolderCopies implements StoreCopies {
       if (!(await adopt(name, copy))) throw existsError(name);
       return { staleProjections };
     } finally {
-      await rm(copy, { recursive: true, force: true });
+      await removeFolder(copy);
     }
   }
 }

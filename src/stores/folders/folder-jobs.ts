@@ -1,8 +1,7 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeAtomically } from '../../log/file/files/atomic-write.js';
+import { readIfExists, writeAtomically } from '../../log/file/files/atomic-write.js';
 import { toMemoirError } from '../../log/file/files/file-errors.js';
-import { hasCode, type Disk } from '../../log/file/host/disk.js';
+import type { Disk } from '../../log/file/host/disk.js';
 import type { JobRecords } from '../fleet/fleet-types.js';
 import { toFileName } from './folder-names.js';
 
@@ -11,9 +10,9 @@ export function folderJobs(dir: string, disk: Disk): JobRecords {
   return {
     async load(job) {
       try {
-        return await readFile(join(dir, toFileName(job)), 'utf8');
+        const bytes = await readIfExists(disk, join(dir, toFileName(job)));
+        return bytes && new TextDecoder().decode(bytes);
       } catch (error) {
-        if (hasCode(error, 'ENOENT')) return undefined;
         throw toMemoirError(error, `cannot read the progress of a job in ${dir}`);
       }
     },

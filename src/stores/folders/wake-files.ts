@@ -1,5 +1,6 @@
-import { readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { removeIfExists } from '../../log/file/files/atomic-write.js';
 import { hasCode, type Disk } from '../../log/file/host/disk.js';
 import { fromFileName, toFileName } from './folder-names.js';
 
@@ -22,7 +23,7 @@ export class WakeFiles {
       const times = [Number.parseInt(digits, 36), this.get(name)];
       this.#times.set(name, Math.min(...times));
       // A copy over an older copy has two files for one store.
-      if (Math.max(...times) < Infinity) await rm(this.#pathOf(name, Math.max(...times)), { force: true });
+      if (Math.max(...times) < Infinity) await removeIfExists(this.#disk, this.#pathOf(name, Math.max(...times)));
     }
   }
 
@@ -44,8 +45,8 @@ export class WakeFiles {
     if (time === before) return;
     const from = this.#pathOf(name, before);
     const to = this.#pathOf(name, time);
-    if (time === Infinity) await rm(from, { force: true });
-    else if (before === Infinity || !(await renameIfExists(from, to))) await writeFile(to, '');
+    if (time === Infinity) await removeIfExists(this.#disk, from);
+    else if (before === Infinity || !(await renameIfExists(this.#disk, from, to))) await writeFile(to, '');
     if (time < before) await this.#disk.syncDir(this.#dir);
     if (time === Infinity) this.#times.delete(name);
     else this.#times.set(name, time);
@@ -56,9 +57,9 @@ export class WakeFiles {
   }
 }
 
-async function renameIfExists(from: string, to: string): Promise<boolean> {
+async function renameIfExists(disk: Disk, from: string, to: string): Promise<boolean> {
   try {
-    await rename(from, to);
+    await disk.rename(from, to);
     return true;
   } catch (error) {
     if (hasCode(error, 'ENOENT')) return false;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { randomSeed } from '../../support/random/random-seed.js';
-import { StoreSimulation } from '../../support/stores/store-simulation.js';
+import { StoreSimulation, type SimulationOptions } from '../../support/stores/store-simulation.js';
 import type { SimulatedDisk } from '../../support/logs/simulated-disk.js';
 
 const STORES = Number(process.env['MEMOIR_LIVES'] ?? 20);
@@ -10,14 +10,10 @@ const RESTARTS = 6;
 /**
  * Simulates several stores, one after the other. @throws (rejects) the first violated guarantee, and how to repeat it
  */
-async function simulate(
-  seed: number,
-  modifyDisk?: (disk: SimulatedDisk) => SimulatedDisk,
-  isSync = false,
-): Promise<void> {
+async function simulate(seed: number, options?: SimulationOptions): Promise<void> {
   for (let i = 0; i < STORES; i++) {
     try {
-      await new StoreSimulation(seed + i * 7919, modifyDisk, isSync).run(RESTARTS);
+      await new StoreSimulation(seed + i * 7919, options).run(RESTARTS);
     } catch (error) {
       const message = `store ${i} of seed ${seed}: ${(error as Error).message}; to repeat: MEMOIR_SEED=${seed}`;
       throw new Error(message, { cause: error });
@@ -38,14 +34,22 @@ it.each([1, 2, randomSeed])(
   'a store with synchronous transactions keeps the same guarantees, seed %i',
   async (seed) => {
     console.info(`to repeat: MEMOIR_SEED=${seed} npm run test:structures`);
-    await expect(simulate(seed, undefined, true)).resolves.toBeUndefined();
+    await expect(simulate(seed, { isSync: true })).resolves.toBeUndefined();
+  },
+  60_000 + STORES * 1000,
+);
+
+it.each([false, true])(
+  'a store on Windows keeps the same guarantees while a reader keeps all files open, synchronous: %s',
+  async (isSync) => {
+    await expect(simulate(randomSeed, { system: 'windows', isSync })).resolves.toBeUndefined();
   },
   60_000 + STORES * 1000,
 );
 
 describe('the simulation', () => {
   async function expectViolation(modifyDisk: (disk: SimulatedDisk) => SimulatedDisk): Promise<void> {
-    await expect(simulate(7, modifyDisk)).rejects.toThrow(
+    await expect(simulate(7, { modifyDisk })).rejects.toThrow(
       /are lost|refused batches|differs|`repair`|no intact snapshot/,
     );
   }

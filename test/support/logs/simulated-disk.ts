@@ -1,16 +1,20 @@
 import type { Disk, DiskFile } from '../../../src/entries/log-file.js';
 import type { FileIdentity, SyncDisk, SyncDiskFile } from '../../../src/log/file/host/disk.js';
+import { denied, WindowsRules } from './windows-rules.js';
 
 // A disk in memory that loses unsynced data in a crash, and fails at given calls. It behaves like Linux: written bytes
 // are visible at once, and durable when their file is synced; names are durable when their folder is synced; after a
 // failed sync, the unsynced bytes stay visible, but are never written (see data_sync_retry in the PostgreSQL
-// documentation).
+// documentation). As a disk of Windows, it also refuses what `WindowsRules` says.
+
+export const SYSTEMS = ['linux', 'windows'] as const;
+export type System = (typeof SYSTEMS)[number];
 
 /**
  * A fault of one call: the machine crashes, the call fails with an error, a write is partial, or a read returns a wrong
  * bit.
  */
-export type DiskFault = 'crash' | 'EIO' | 'ENODATA' | 'ENOSPC' | 'short' | 'flip';
+export type DiskFault = 'crash' | 'EBUSY' | 'EIO' | 'ENODATA' | 'ENOSPC' | 'short' | 'flip';
 
 /** Returns the fault of a call, given its number from 0, its method and its path. */
 export type FaultPlan = (call: number, name: string, path: string) => DiskFault | undefined;
@@ -72,6 +76,13 @@ export class SimulatedDisk implements Disk {
   /** The method and file name of each call. */
   readonly calls: string[] = [];
   faults: FaultPlan = () => undefined;
+  readonly system: System;
+  readonly windows: WindowsRules | undefined;
+
+  constructor(system: System = 'linux') {
+    this.system = system;
+    if (system === 'windows') this.windows = new WindowsRules((path) => this.#setEntry(path, undefined));
+  }
 
   plant(path: string, bytes: Uint8Array): void {
     this.replaceFile(path, bytes);
@@ -87,7 +98,7 @@ export class SimulatedDisk implements Disk {
   afterCrash(survival: Survival): SimulatedDisk {
     const names = new Map(this.#durable);
     for (const change of this.#directoryChanges.slice(0, survival.names)) applyDirectoryChange(names, change);
-    return diskOf(names, (inode) =>
+    return diskOf(this.system, names, (inode) =>
       newInode(bytesAfterCrash(inode, survival.bytes, survival.lostSectors).slice(), inode.id),
     );
   }
@@ -95,6 +106,7 @@ export class SimulatedDisk implements Disk {
   /** This disk, without faults, after only the process was killed: all written data remains. */
   afterKill(): SimulatedDisk {
     this.#isDown = false;
+    this.windows?.closeAll();
     this.faults = () => undefined;
     return this;
   }
@@ -123,7 +135,7 @@ export class SimulatedDisk implements Disk {
 
   /** A new disk with the visible content, all of it durable. */
   copy(): SimulatedDisk {
-    return diskOf(this.#visible, (inode) => newInode(inode.visible.slice(), inode.id));
+    return diskOf(this.system, this.#visible, (inode) => newInode(inode.visible.slice(), inode.id));
   }
 
   /** The same disk without promises. */
@@ -149,6 +161,7 @@ export class SimulatedDisk implements Disk {
 
   #list(path: string): readonly string[] {
     this.#call('list', path);
+    if (this.#visible.has(path)) throw failure('ENOTDIR', path);
     const within = this.paths.filter((name) => name.startsWith(`${path}/`)).map((name) => name.slice(path.length + 1));
     return [...new Set(within.map((name) => name.split('/')[0]!))];
   }
@@ -166,6 +179,7 @@ export class SimulatedDisk implements Disk {
   async link(from: string, to: string): Promise<void> {
     await Promise.resolve();
     this.#call('link', to);
+    for (const path of [from, to]) this.windows?.access(path);
     if (this.#visible.has(to)) throw failure('EEXIST', to);
     this.#setEntry(to, this.#inode(from));
   }
@@ -181,7 +195,7 @@ export class SimulatedDisk implements Disk {
   }
 
   exists(path: string): boolean {
-    return !this.#isDown && this.#visible.has(path);
+    return !this.#isDown && this.#visible.has(path) && this.windows?.isDeletePending(path) !== true;
   }
 
   async syncDir(path: string): Promise<void> {
@@ -191,8 +205,15 @@ export class SimulatedDisk implements Disk {
 
   #open(path: string, how: 'read' | 'change' | 'create', writeThrough = false): SyncDiskFile {
     this.#call('open', path);
+    this.windows?.access(path);
     if (how === 'create') this.#setEntry(path, newInode(new Uint8Array(0)));
     const file = this.#file(path, this.#inode(path));
+    if (this.windows !== undefined) {
+      const refuse = (): never => {
+        throw denied(path);
+      };
+      return { ...file, ...(how === 'read' && { sync: refuse }), close: this.windows.open(path) };
+    }
     if (!writeThrough) return file;
     const writeAndSync = (bytes: Uint8Array, at: number): number => {
       const count = file.write(bytes, at);
@@ -204,13 +225,15 @@ export class SimulatedDisk implements Disk {
 
   #rename(from: string, to: string): void {
     this.#call('rename', to);
-    if (this.paths.some((path) => path.startsWith(`${from}/`))) {
+    for (const path of [from, to]) this.windows?.access(path);
+    const inode = this.#isFolder(from) ? undefined : this.#inode(from);
+    this.windows?.rename(from, to, this.#isFolder(to));
+    if (inode === undefined) {
       const change = { path: to, inode: undefined, from, isFolder: true };
       applyDirectoryChange(this.#visible, change);
       this.#directoryChanges.push(change);
       return;
     }
-    const inode = this.#inode(from);
     this.#visible.delete(from);
     this.#visible.set(to, inode);
     this.#directoryChanges.push({ path: to, inode, from });
@@ -218,12 +241,19 @@ export class SimulatedDisk implements Disk {
 
   #remove(path: string): void {
     this.#call('remove', path);
+    this.windows?.access(path);
     this.#inode(path);
-    this.#setEntry(path, undefined);
+    if (this.windows === undefined) this.#setEntry(path, undefined);
+    else this.windows.remove(path);
+  }
+
+  #isFolder(path: string): boolean {
+    return this.paths.some((other) => other.startsWith(`${path}/`));
   }
 
   #identity(path: string): FileIdentity {
     if (this.#isDown) throw new MachineDown();
+    this.windows?.access(path);
     const { id, visible } = this.#inode(path);
     return { bytes: visible.length, inode: id, bornAt: 0, changedAt: Number(id) * CREATED_EVERY_MS };
   }
@@ -282,7 +312,7 @@ export class SimulatedDisk implements Disk {
       this.#isDown = true;
       throw new MachineDown();
     }
-    if (fault === 'EIO' || fault === 'ENODATA' || fault === 'ENOSPC') {
+    if (fault === 'EBUSY' || fault === 'EIO' || fault === 'ENODATA' || fault === 'ENOSPC') {
       failing(fault);
       throw failure(fault, path);
     }
@@ -304,6 +334,15 @@ export class SimulatedDisk implements Disk {
   #inodes(): Set<Inode> {
     return new Set([...this.#durable.values(), ...this.#visible.values()]);
   }
+}
+
+/** Files that a reader of the folders `log` and `backup` opens. */
+const READ_FILES = /^(?:log|backup)\/(?:[^/]+\.avro|index-\d+|clean|consumers|backup-of)$/;
+
+/** Lets another process keep all such files open, until it is killed. That makes a difference only on Windows. */
+export function withReader(disk: SimulatedDisk): SimulatedDisk {
+  disk.windows?.keepOpen(READ_FILES, disk.paths);
+  return disk;
 }
 
 function withPromises(file: SyncDiskFile): DiskFile {
@@ -336,8 +375,8 @@ function applyDirectoryChange(names: Map<string, Inode>, { path, inode, from, is
   else names.set(path, inode);
 }
 
-function diskOf(names: ReadonlyMap<string, Inode>, copy: (inode: Inode) => Inode): SimulatedDisk {
-  const disk = new SimulatedDisk();
+function diskOf(system: System, names: ReadonlyMap<string, Inode>, copy: (inode: Inode) => Inode): SimulatedDisk {
+  const disk = new SimulatedDisk(system);
   for (const [path, inode] of names) disk.addFile(path, copy(inode));
   return disk;
 }

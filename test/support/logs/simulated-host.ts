@@ -1,4 +1,8 @@
 import { fileLog, type Disk, type FileLogOptions, type FileLogPlan, type Host } from '../../../src/entries/log-file.js';
+import { windowsDisk, type Sleep } from '../../../src/log/file/host/windows-disk.js';
+import type { SimulatedDisk } from './simulated-disk.js';
+
+const sleep: Sleep = { later: () => new Promise((resolve) => setTimeout(resolve)), now: () => undefined };
 
 /** The host of a simulated log: its processes, tokens and timers. Timers fire only when `fireTimers` is called. */
 export class SimulatedHost {
@@ -29,7 +33,13 @@ export class SimulatedHost {
   }
 
   plan(disk: Disk, options: Partial<FileLogOptions> = {}): FileLogPlan {
-    return fileLog({ dir: 'log', segmentBytes: 600, ...options, host: { ...this.#parts(), disk } });
+    const host = { ...this.#parts(), disk: this.diskOf(disk) };
+    return fileLog({ dir: 'log', segmentBytes: 600, ...options, host });
+  }
+
+  /** A disk as the host of its system uses it. */
+  diskOf(disk: Disk): Disk {
+    return (disk as Partial<SimulatedDisk>).system === 'windows' ? windowsDisk(disk, sleep) : disk;
   }
 
   #parts(): Partial<Host> {

@@ -4,7 +4,7 @@ import { avro } from '../../../src/entries/avro.js';
 import { createStore, MemoirError, openStore, readSnapshot, table } from '../../../src/entries/index.js';
 import type { DurableStore, Keep, Store, VerifiedSnapshot } from '../../../src/entries/index.js';
 import type { FileLogOptions } from '../../../src/entries/log-file.js';
-import { SimulatedDisk, type DiskFault } from '../logs/simulated-disk.js';
+import { SimulatedDisk, withReader, type DiskFault, type System } from '../logs/simulated-disk.js';
 import { SimulatedHost } from '../logs/simulated-host.js';
 import { TestRandom } from '../random/test-random.js';
 
@@ -61,6 +61,14 @@ const bodyOf =
     return undefined;
   };
 
+export interface SimulationOptions {
+  /** Adds faults to each disk, to test the simulation itself. */
+  readonly modifyDisk?: (disk: SimulatedDisk) => SimulatedDisk;
+  /** Whether transactions are synchronous. */
+  readonly isSync?: boolean;
+  readonly system?: System;
+}
+
 export class StoreSimulation {
   readonly #random: TestRandom;
   readonly #host = new SimulatedHost();
@@ -83,11 +91,7 @@ export class StoreSimulation {
   readonly #snapshots: VerifiedSnapshot[] = [];
   #count = 0;
 
-  /**
-   * @param modifyDisk adds faults to each disk, to test the simulation itself
-   * @param isSync whether transactions are synchronous
-   */
-  constructor(seed: number, modifyDisk: (disk: SimulatedDisk) => SimulatedDisk = (disk) => disk, isSync = false) {
+  constructor(seed: number, { modifyDisk = withReader, isSync = false, system = 'linux' }: SimulationOptions = {}) {
     this.#isSync = isSync;
     const random = new TestRandom(seed);
     this.#random = random;
@@ -96,7 +100,7 @@ export class StoreSimulation {
     const snapshotEvery = { batches: random.pick([3, 12, 1000]) };
     this.#options = { fsync: this.#fsync, segmentBytes: random.pick([700, 2000, 9000]), snapshotEvery };
     this.#modifyDisk = modifyDisk;
-    this.#disk = modifyDisk(new SimulatedDisk());
+    this.#disk = modifyDisk(new SimulatedDisk(system));
   }
 
   async run(restarts: number): Promise<void> {

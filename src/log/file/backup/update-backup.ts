@@ -4,9 +4,9 @@
 import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { encodePositions } from '../../format/consumer-positions.js';
-import { removeTemporaryFiles } from '../files/atomic-write.js';
+import { cleanUpFolder } from '../files/atomic-write.js';
 import { toMemoirError } from '../files/file-errors.js';
-import { BACKUP_RECORD, NEXT_BACKUP, snapshotName } from '../files/file-names.js';
+import { BACKUP_RECORD, isRemovedFile, NEXT_BACKUP, snapshotName } from '../files/file-names.js';
 import { listIfExists, type Disk } from '../host/disk.js';
 import { fencedDisk } from '../lock/fenced-disk.js';
 import { acquireWriterLock } from '../lock/writer-lock.js';
@@ -78,14 +78,14 @@ function checkExists({ log }: FrozenLog): void {
 function checkTarget(dir: string, names: readonly string[]): void {
   if (names.includes(BACKUP_RECORD) || names.includes(NEXT_BACKUP)) return;
   // An interrupted first update leaves these.
-  if (names.every((name) => name === STAGED_BACKUP || name.startsWith('lock-'))) return;
+  if (names.every((name) => name === STAGED_BACKUP || name.startsWith('lock-') || isRemovedFile(name))) return;
   const message = `${dir} is not a backup, or one of an older version of memoir: give a folder that does not exist`;
   throw new MemoirError('LogNotEmpty', message, { file: dir });
 }
 
 async function updateLocked(settings: FolderCopySettings, read: ReadSource, dir: string): Promise<BackupUpdate> {
   const { disk } = settings.host;
-  await removeTemporaryFiles(disk, dir, await disk.list(dir));
+  await cleanUpFolder(disk, dir);
   await finishReplacingBackup(disk, dir);
   const record = await readBackupRecord(disk, dir);
   const backup = record && { dir, record, end: await readFolderEnd(settings.host, dir) };

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { runSteps, settled, type Steps } from '../../../platform/steps.js';
 import type { Disk, DiskFile, SyncDisk, SyncDiskFile } from '../host/disk.js';
 import { hasCode } from '../host/disk.js';
-import { TEMPORARY_SUFFIX, temporaryFilesIn } from './file-names.js';
+import { REPLACED_SUFFIX, replacedFilesIn, TEMPORARY_SUFFIX, temporaryFilesIn } from './file-names.js';
 
 /** Writes all the bytes, in as many calls as the disk needs. */
 export async function writeAll(file: DiskFile, bytes: Uint8Array, at: number): Promise<void> {
@@ -133,7 +133,17 @@ export async function removeIfExists(disk: Disk, path: string): Promise<void> {
   }
 }
 
-/** Removes temporary files that an interrupted process left. Processes that wait for the lock remove theirs. */
-export async function removeTemporaryFiles(disk: Disk, dir: string, names: readonly string[]): Promise<void> {
+/**
+ * Removes the temporary files that an interrupted process left, and undoes a rename that it began on Windows. Processes
+ * that wait for the lock remove their own files.
+ */
+export async function cleanUpFolder(disk: Disk, dir: string): Promise<void> {
+  const names = await disk.list(dir);
+  for (const name of replacedFilesIn(names)) {
+    const path = `${dir}/${name}`;
+    // On Windows, the list has the name in either case.
+    if (disk.exists?.(path) ?? names.includes(name)) await removeIfExists(disk, path + REPLACED_SUFFIX);
+    else await disk.rename(path + REPLACED_SUFFIX, path);
+  }
   for (const name of temporaryFilesIn(names)) await removeIfExists(disk, `${dir}/${name}`);
 }

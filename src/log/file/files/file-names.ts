@@ -2,8 +2,18 @@
 
 const DIGITS = 16;
 
+/** The names that files get by a rename. Other programs may use the same suffixes as memoir, so these are checked. */
+const FINAL_NAME =
+  /(?:log|snapshot)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|clean|consumers|backup-of|begin-[0-9a-f]{32}\.avro/.source;
+const TEMPORARY_NAME = new RegExp(String.raw`^(?:(?:${FINAL_NAME})(?:\.[0-9a-f]{8})?|lock-[0-9a-f]{32})\.tmp$`);
+const REPLACED_NAME = new RegExp(String.raw`^(${FINAL_NAME})\.replaced$`);
+
 /** The suffix of a file that is still being written. */
 export const TEMPORARY_SUFFIX = '.tmp';
+/** On Windows, the suffix of a file while another one takes its name. */
+export const REPLACED_SUFFIX = '.replaced';
+/** On Windows, a file gets a temporary name that begins with this before it is removed. */
+export const REMOVED = 'removed';
 /** The file that records a clean shutdown and the last entry. */
 export const SHUTDOWN_MARKER = 'clean';
 /** The file with the positions of named consumers. */
@@ -35,12 +45,17 @@ export function resetSnapshotsIn(names: readonly string[]): readonly string[] {
   return names.filter((name) => /^begin-[0-9a-f]{32}\.avro$/.test(name));
 }
 
-/** The names of memoir's temporary files; other programs may use the same suffix. */
 export function temporaryFilesIn(names: readonly string[]): readonly string[] {
-  const finalName =
-    /(?:log|snapshot)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|clean|consumers|backup-of|begin-[0-9a-f]{32}\.avro/;
-  const temporary = new RegExp(String.raw`^(?:(?:${finalName.source})(?:\.[0-9a-f]{8})?|lock-[0-9a-f]{32})\.tmp$`);
-  return names.filter((name) => temporary.test(name));
+  return names.filter((name) => TEMPORARY_NAME.test(name) || isRemovedFile(name));
+}
+
+export function isRemovedFile(name: string): boolean {
+  return /^removed\.[0-9a-f]{8}\.tmp$/.test(name);
+}
+
+/** The files that are being replaced, by their names without the suffix. */
+export function replacedFilesIn(names: readonly string[]): readonly string[] {
+  return names.flatMap((name) => REPLACED_NAME.exec(name)?.[1] ?? []);
 }
 
 /** The names of segments with their first offsets, oldest first. */

@@ -1,21 +1,10 @@
-import type { Disk, DiskFile } from './disk.js';
+import { forwardingDisk, type Disk, type DiskFile } from './disk.js';
 
 /** A disk that reports the number of bytes of each read. */
 export function countingDisk(disk: Disk, onRead: (bytes: number) => void): Disk {
   return {
-    makeDir: (path) => disk.makeDir(path),
-    list: (path) => disk.list(path),
+    ...forwardingDisk(disk),
     open: async (path, ...how) => countingFile(await disk.open(path, ...how), onRead),
-    rename: (from, to) => disk.rename(from, to),
-    link: (from, to) => disk.link(from, to),
-    remove: (path) => disk.remove(path),
-    syncDir: (path) => disk.syncDir(path),
-    ...(disk.removeEmptyDir && { removeEmptyDir: (path) => disk.removeEmptyDir!(path) }),
-    ...(disk.realPath && { realPath: (path) => disk.realPath!(path) }),
-    ...(disk.blocking && { blocking: disk.blocking }),
-    ...(disk.identity && { identity: (path) => disk.identity!(path) }),
-    ...(disk.exists && { exists: (path) => disk.exists!(path) }),
-    ...(disk.space && { space: (path: string) => disk.space!(path) }),
   };
 }
 

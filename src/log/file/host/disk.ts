@@ -107,7 +107,26 @@ export async function listIfExists(disk: Disk, dir: string): Promise<readonly st
   }
 }
 
-/** True if the error has this `code`. */
-export function hasCode(error: unknown, code: string): boolean {
-  return (error as { readonly code?: unknown } | null)?.code === code;
+/** A plain object with the methods of a disk, for a wrapper to spread and override. */
+export function forwardingDisk(disk: Disk): Disk {
+  return {
+    makeDir: (path) => disk.makeDir(path),
+    list: (path) => disk.list(path),
+    open: (path, ...how) => disk.open(path, ...how),
+    rename: (from, to) => disk.rename(from, to),
+    link: (from, to) => disk.link(from, to),
+    remove: (path) => disk.remove(path),
+    syncDir: (path) => disk.syncDir(path),
+    ...(disk.removeEmptyDir && { removeEmptyDir: (path) => disk.removeEmptyDir!(path) }),
+    ...(disk.realPath && { realPath: (path) => disk.realPath!(path) }),
+    ...(disk.identity && { identity: (path) => disk.identity!(path) }),
+    ...(disk.exists && { exists: (path) => disk.exists!(path) }),
+    ...(disk.space && { space: (path) => disk.space!(path) }),
+    ...(disk.blocking && { blocking: disk.blocking }),
+  };
+}
+
+/** True if the error has one of these values as its `code`. */
+export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
+  return codes.some((code) => (error as { readonly code?: unknown } | null)?.code === code);
 }

@@ -17,7 +17,7 @@ import { dirname, resolve, toNamespacedPath } from 'node:path';
 import { platform } from '../../../platform/platform.js';
 import { BlockingWrites } from './blocking-writes.js';
 import { hasCode, type Disk, type DiskFile } from './disk.js';
-import { flagsFor, isAt, nodeSyncDisk } from './node-sync-disk.js';
+import { flagsFor, folderFlags, isAt, isFolderSyncRefused, nodeSyncDisk } from './node-sync-disk.js';
 
 /** Node rejects reads of more than 2^31 − 1 bytes. */
 const READ_MAX = 2 ** 30;
@@ -44,7 +44,7 @@ export const nodeDisk: Disk = {
     try {
       await link(from, to);
     } catch (error) {
-      if (hasCode(error, 'EEXIST') || hasCode(error, 'ENOENT')) throw error;
+      if (hasCode(error, 'EEXIST', 'ENOENT')) throw error;
       // exFAT and many shared folders have no hard links, and report that by various codes.
       await copyFile(from, to, constants.COPYFILE_EXCL);
     }
@@ -68,13 +68,14 @@ export const nodeDisk: Disk = {
     return { free: bavail * bsize, total: blocks * bsize };
   },
   async syncDir(path) {
-    // Windows cannot sync a folder, and persists names without it
-    if (process.platform === 'win32') return;
-    const handle = await open(path, 'r');
+    let handle: FileHandle | undefined;
     try {
+      handle = await open(path, folderFlags());
       await handle.sync();
+    } catch (error) {
+      if (!isFolderSyncRefused(error)) throw error;
     } finally {
-      await handle.close();
+      await handle?.close();
     }
   },
 };

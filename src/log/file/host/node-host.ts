@@ -1,15 +1,16 @@
 import { hash, randomBytes } from 'node:crypto';
-import { readFileSync, readlinkSync, watch } from 'node:fs';
+import { readFileSync, readlinkSync, realpathSync, watch } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout as delay } from 'node:timers/promises';
 import { threadId } from 'node:worker_threads';
 
 import { DIGEST_BYTES } from '../../format/frame.js';
-import { hasCode } from './disk.js';
+import { hasCode, type Disk } from './disk.js';
 import type { Host, Owner } from './host.js';
 import { nodeDisk } from './node-disk.js';
+import { windowsDisk, type Sleep } from './windows-disk.js';
 
 /** The machine that Node runs on. */
 export function nodeHost(): Host {
@@ -25,7 +26,7 @@ export function nodeHost(): Host {
     ...(pidNamespace !== undefined && { pidNamespace }),
   };
   return {
-    disk: nodeDisk,
+    disk: systemDisk(),
     me,
     isAlive: (owner) => isAlive(owner, me),
     token: () => randomBytes(16).toString('hex'),
@@ -39,6 +40,16 @@ export function nodeHost(): Host {
     watch: watchDir,
   };
 }
+
+/** The files of this machine. */
+export function systemDisk(): Disk {
+  return process.platform === 'win32' ? windowsDisk(nodeDisk, sleep) : nodeDisk;
+}
+
+const sleep: Sleep = {
+  later: (ms) => delay(ms),
+  now: (ms) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
+};
 
 /** Repeated work runs up to this much earlier, in ms, so that the process wakes up once for many logs. */
 const TICK_MS = 25;
@@ -106,7 +117,8 @@ function quietly<A>(read: () => A): A | undefined {
 
 function watchDir(dir: string, changed: () => void): () => void {
   try {
-    const watcher = watch(dir, { persistent: false }, changed);
+    // On Windows, a path with a short name, such as RUNNER~1, can abort the process: see libuv/libuv#5010.
+    const watcher = watch(realpathSync.native(dir), { persistent: false }, changed);
     watcher.on('error', () => watcher.close());
     return () => watcher.close();
   } catch {

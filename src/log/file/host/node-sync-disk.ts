@@ -16,7 +16,7 @@ import {
   writeSync,
 } from 'node:fs';
 
-import type { SyncDisk, SyncDiskFile } from './disk.js';
+import { hasCode, type SyncDisk, type SyncDiskFile } from './disk.js';
 
 const FLAGS = { read: 'r', change: 'r+', create: 'w+' } as const;
 
@@ -28,6 +28,19 @@ export function flagsFor(how: keyof typeof FLAGS, writeThrough: boolean): readon
   return [writesThrough ? constants.O_RDWR | constants.O_DSYNC : FLAGS[how], writesThrough];
 }
 
+/** The flags for opening a folder to sync it. FlushFileBuffers needs write access, which POSIX refuses for folders. */
+export function folderFlags(): string {
+  return process.platform === 'win32' ? 'r+' : 'r';
+}
+
+/**
+ * NTFS syncs a folder: see "Server Requests Flushing Cached Data" in Microsoft's [MS-FSA]. Other file systems of Windows
+ * refuse that by various codes, and so does a parent folder that the process may not change.
+ */
+export function isFolderSyncRefused(error: unknown): boolean {
+  return process.platform === 'win32' && !hasCode(error, 'EIO', 'ENOSPC');
+}
+
 export const nodeSyncDisk: SyncDisk = {
   open(path, how, writeThrough = false) {
     const [flags, writesThrough] = flagsFor(how, writeThrough);
@@ -36,13 +49,14 @@ export const nodeSyncDisk: SyncDisk = {
   rename: (from, to) => renameSync(from, to),
   remove: (path) => unlinkSync(path),
   syncDir(path) {
-    // Windows cannot sync a folder, and persists names without it.
-    if (process.platform === 'win32') return;
-    const file = openSync(path, 'r');
+    let file: number | undefined;
     try {
+      file = openSync(path, folderFlags());
       fsyncSync(file);
+    } catch (error) {
+      if (!isFolderSyncRefused(error)) throw error;
     } finally {
-      closeSync(file);
+      if (file !== undefined) closeSync(file);
     }
   },
   identity(path) {

@@ -1,4 +1,4 @@
-import type { Disk, SyncDisk } from '../host/disk.js';
+import { forwardingDisk, type Disk, type SyncDisk } from '../host/disk.js';
 import type { WriterLock } from './writer-lock.js';
 
 /** How appends reach the files: with promises or without. */
@@ -25,20 +25,12 @@ export function fencedDisk(disk: Disk, lock: WriterLock): Disk {
     await change();
   };
   return {
-    makeDir: (path) => disk.makeDir(path),
-    list: (path) => disk.list(path),
-    open: (path, ...how) => disk.open(path, ...how),
+    ...forwardingDisk(disk),
     rename: (from, to) => fenced(() => disk.rename(from, to)),
     link: (from, to) => fenced(() => disk.link(from, to)),
     remove: (path) => fenced(() => disk.remove(path)),
-    syncDir: (path) => disk.syncDir(path),
-    ...(disk.removeEmptyDir !== undefined && {
-      removeEmptyDir: (path: string) => fenced(() => disk.removeEmptyDir!(path)),
-    }),
-    ...(disk.blocking !== undefined && { blocking: fencedSyncDisk(disk.blocking, lock) }),
-    ...(disk.identity !== undefined && { identity: (path: string) => disk.identity!(path) }),
-    ...(disk.exists !== undefined && { exists: (path: string) => disk.exists!(path) }),
-    ...(disk.space && { space: (path: string) => disk.space!(path) }),
+    ...(disk.removeEmptyDir && { removeEmptyDir: (path) => fenced(() => disk.removeEmptyDir!(path)) }),
+    ...(disk.blocking && { blocking: fencedSyncDisk(disk.blocking, lock) }),
   };
 }
 

@@ -72,7 +72,7 @@ async function createLock(host: Host, dir: string, temporary: string, number: nu
   try {
     await disk.link(temporary, path);
   } catch (error) {
-    if (hasCode(error, 'EEXIST') || hasCode(error, 'ENOENT')) return undefined;
+    if (hasCode(error, 'EEXIST', 'ENOENT')) return undefined;
     throw error;
   }
   let file: DiskFile | undefined;
@@ -125,6 +125,8 @@ export class WriterLock {
   static async start(host: Host, path: string, file: DiskFile, record: LockRecord): Promise<WriterLock> {
     const lock = new WriterLock(host, path, file, record);
     try {
+      // Some systems give the time of the last write as that of the creation, which shows only right after a write.
+      await lock.#write();
       await lock.#identify();
       await lock.#write();
     } catch (error) {

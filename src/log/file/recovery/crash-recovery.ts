@@ -16,7 +16,7 @@ import { Segment, type SegmentExtent } from '../segments/segment.js';
 import type { FoundFolder } from '../lock/lock-record.js';
 import { finishReplacement } from './replacement-files.js';
 import { checkFreeSpace, recoverTornWrite } from './torn-write.js';
-import { commitTemporary, readRange, removeTemporaryFiles, temporaryName, writeAll } from '../files/atomic-write.js';
+import { cleanUpFolder, commitTemporary, readRange, temporaryName, writeAll } from '../files/atomic-write.js';
 
 /** A log after recovery, without what an interrupted append left. */
 export interface RecoveredLog {
@@ -39,7 +39,7 @@ export async function recoverLog(
 ): Promise<RecoveredLog | undefined> {
   const { disk } = host;
   await finishReplacement(disk, dir);
-  await removeTemporaryFiles(disk, dir, await disk.list(dir));
+  await cleanUpFolder(disk, dir);
   const marker = await readShutdownMarker(disk, dir);
   await finishReset(disk, dir, marker);
   const segments: Segment[] = [];

@@ -67,7 +67,7 @@ async function removeSetAside(disk: Disk, path: string): Promise<void> {
 async function removeFolder(disk: Disk, path: string): Promise<void> {
   for (const name of await listIfExists(disk, path)) await removeIfExists(disk, `${path}/${name}`);
   await disk.removeEmptyDir?.(path).catch((error: unknown) => {
-    if (!['ENOTEMPTY', 'EEXIST', 'ENOENT'].some((code) => hasCode(error, code))) throw error;
+    if (!hasCode(error, 'ENOTEMPTY', 'EEXIST', 'ENOENT')) throw error;
   });
 }
 
@@ -83,7 +83,7 @@ async function setAside(disk: Disk, names: readonly string[], to: string, aside:
   await disk.makeDir(aside);
   for (const name of names) {
     await disk.link(`${to}/${name}`, `${aside}/${name}`).catch((error: unknown) => {
-      if (!hasCode(error, 'EEXIST') && !hasCode(error, 'ENOENT')) throw error;
+      if (!hasCode(error, 'EEXIST', 'ENOENT')) throw error;
     });
   }
   await disk.syncDir(aside);

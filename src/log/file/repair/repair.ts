@@ -16,7 +16,7 @@ import { fencedDisk } from '../lock/fenced-disk.js';
 import { acquireWriterLock } from '../lock/writer-lock.js';
 import type { ValidRange } from './valid-ranges.js';
 import { inspectLog, verifyFileLog, type LogReport } from './verify.js';
-import { readRange, removeTemporaryFiles, writeAtomically } from '../files/atomic-write.js';
+import { cleanUpFolder, readRange, writeAtomically } from '../files/atomic-write.js';
 
 /** Options of `FileLogPlan.repair`. */
 export interface RepairOptions {
@@ -83,7 +83,7 @@ export async function repairLocked(
   await removeFaultyIndexes(disk, dir);
   if (before.isWhole) return { before, after: before, dropped: [] };
   await removeManifest(disk, dir);
-  await removeTemporaryFiles(disk, dir, await disk.list(dir));
+  await cleanUpFolder(disk, dir);
   const old = await readShutdownMarker(disk, dir).catch(() => 'unreadable' as const);
   if (old !== 'unreadable') await finishReset(disk, dir, old);
   const { report, range, files } = await inspectLog(host, dir, codecs, needsState);

@@ -1,5 +1,7 @@
+import { basename, dirname } from 'node:path';
+
 import { refusedError } from '../files/file-errors.js';
-import { nodeDisk } from '../host/node-disk.js';
+import { systemDisk } from '../host/node-host.js';
 import { writeAtomically } from '../files/atomic-write.js';
 
 /**
@@ -30,10 +32,8 @@ export async function writeSnapshot(
   path: string,
   snapshot: { chunks(): AsyncIterable<Uint8Array>; close(): void },
 ): Promise<void> {
-  const cut = Math.max(path.lastIndexOf('/'), path.lastIndexOf('\\'));
-  const dir = cut < 0 ? '.' : cut === 0 ? '/' : path.slice(0, cut);
   try {
-    await writeAtomically(nodeDisk, dir, path.slice(cut + 1), snapshot.chunks());
+    await writeAtomically(systemDisk(), dirname(path), basename(path), snapshot.chunks());
   } catch (cause) {
     throw refusedError(`cannot write ${path}`, cause);
   } finally {

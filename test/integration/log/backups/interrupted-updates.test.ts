@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { idsIn, openPeople } from '../../../support/logs/backups.js';
-import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedDisk, withReader, type System } from '../../../support/logs/simulated-disk.js';
 import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 
 const host = new SimulatedHost();
@@ -10,8 +10,8 @@ const verify = (disk: SimulatedDisk) => host.plan(disk, { dir: 'backup' }).verif
 
 const SITUATIONS = ['no backup', 'new batches', 'a backup without batches', 'an erasure'] as const;
 
-async function prepare(situation: (typeof SITUATIONS)[number]): Promise<SimulatedDisk> {
-  const disk = new SimulatedDisk();
+async function prepare(situation: (typeof SITUATIONS)[number], system?: System): Promise<SimulatedDisk> {
+  const disk = new SimulatedDisk(system);
   await using program = await openPeople(host.plan(disk, { segmentBytes: 2 ** 20 }));
   const { store, add } = program;
   await add(2);
@@ -37,18 +37,27 @@ const FAILURES = {
   'a full disk': ['ENOSPC', (disk: SimulatedDisk) => disk.afterKill()],
 } as const;
 
-describe.each(SITUATIONS)('an update that finds %s', (situation) => {
+const CASES = [
+  ...SITUATIONS.map((situation) => [situation, 'linux'] as const),
+  ['new batches', 'windows'],
+  ['an erasure', 'windows'],
+] as const;
+
+describe.each(CASES)('an update that finds %s, on %s', (situation, system) => {
   const latest = situation === 'an erasure' ? [2, 3, 4] : [1, 2, 3, 4];
 
-  it.each(Object.entries(FAILURES))('survives %s at every step', { timeout: 120_000 }, async (_, [fault, restart]) => {
-    const prepared = await prepare(situation);
-    const undisturbed = prepared.copy();
+  // On Windows, an update has more steps. These failures stop it between any two of them.
+  const failures = Object.entries(FAILURES).filter(([name]) => system === 'linux' || /kill|keeps names/.test(name));
+
+  it.each(failures)('survives %s at every step', { timeout: 120_000 }, async (_, [fault, restart]) => {
+    const prepared = await prepare(situation, system);
+    const undisturbed = withReader(prepared.copy());
     await update(undisturbed);
     expect(await restoredIds(undisturbed.afterCrash({ names: 0, bytes: 0 }))).toEqual(latest);
     for (const [step, call] of undisturbed.calls.entries()) {
       // These change nothing.
       if (/^(?:read|size|list) /.test(call)) continue;
-      const failing = prepared.copy();
+      const failing = withReader(prepared.copy());
       failing.faults = (number) => (number === step ? fault : undefined);
       await update(failing).catch(() => undefined);
       host.kill();
@@ -57,7 +66,7 @@ describe.each(SITUATIONS)('an update that finds %s', (situation) => {
       expect([[1, 2], latest]).toContainEqual(left);
       await update(disk);
       expect([call, await restoredIds(disk)]).toEqual([call, latest]);
-      expect(disk.paths.filter((path) => /^backup\/.*(?:tmp|next)/.test(path))).toEqual([]);
+      expect(disk.paths.filter((path) => /^backup\/.*(?:tmp|next|replaced)/.test(path))).toEqual([]);
       const hasValue = disk.paths.some((path) => Buffer.from(disk.bytesOf(path)).includes('Person 1.'));
       expect(hasValue).toBe(situation !== 'an erasure');
     }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { FileLogSimulation, type Action, type SimulationOptions } from '../../../support/logs/file-log-simulation.js';
-import { SECTOR, SimulatedDisk, type DiskFault } from '../../../support/logs/simulated-disk.js';
+import { SECTOR, SimulatedDisk, withReader, type DiskFault } from '../../../support/logs/simulated-disk.js';
 
 // Runs fixed scripts with a crash or another fault at every call of the disk. `FileLogSimulation` checks the log after
 // each of them.
@@ -105,8 +105,7 @@ async function runWithFault(
   disk.faults = () => undefined;
 }
 
-async function callsOf(script: Script, options: Options): Promise<readonly string[]> {
-  const disk = new SimulatedDisk();
+async function callsOf(script: Script, options: Options, disk: SimulatedDisk): Promise<readonly string[]> {
   await new FileLogSimulation(disk, options).run(SCRIPTS[script]);
   return disk.calls;
 }
@@ -147,6 +146,29 @@ async function crashAtEachCall(
   }
 }
 
+/** Runs the script with each other fault at each call, and checks the log after a crash, and after a kill. */
+async function failAtEachCall(script: Script, options: Options, createDisk = () => new SimulatedDisk()) {
+  const calls = await callsOf(script, options, createDisk());
+  let checks = 0;
+  for (const [i, fault] of (['EIO', 'ENOSPC', 'short', 'flip'] as const).entries()) {
+    for (let call = i % SHARE; call < calls.length; call += SHARE) {
+      for (const end of ['crash', 'kill'] as const) {
+        const disk = createDisk();
+        const simulation = new FileLogSimulation(disk, options);
+        try {
+          await runWithFault([simulation, script], disk, call, fault);
+          await simulation.check(end === 'crash' ? disk.afterCrash({ names: 0, bytes: 0 }) : disk.afterKill());
+        } catch (error) {
+          const message = `${fault} at call ${call}, ${calls[call]}, then ${end}: ${(error as Error).message}`;
+          throw new Error(message, { cause: error });
+        }
+        checks++;
+      }
+    }
+  }
+  return checks;
+}
+
 /** Some lengths from 0 to `max`, including those next to both ends. */
 function lengths(max: number): readonly number[] {
   const step = Math.max(1, Math.floor(max / 7));
@@ -174,24 +196,22 @@ describe('a crash at any call, with any part of the unsynced data lost', () => {
   });
 });
 
+describe('on Windows, while a reader keeps all files open', () => {
+  const createDisk = () => withReader(new SimulatedDisk('windows'));
+  const cases = CASES.filter(([script]) => script === 'appends' || script === 'resets');
+
+  it.each(cases)('a crash at any call leaves a valid, usable log: %s, %o', async (script, options) => {
+    expect(await crashAtEachCall(script, options, undefined, createDisk, SHARE)).toBeGreaterThan(500);
+  });
+
+  it.each(cases)('a fault of any call loses no acknowledged entry: %s, %o', async (script, options) => {
+    expect(await failAtEachCall(script, options, createDisk)).toBeGreaterThan(50);
+  });
+});
+
 describe('a fault of any call', () => {
   it.each(CASES)('is reported correctly, and loses no acknowledged entry: %s, %o', async (script, options) => {
-    const calls = await callsOf(script, options);
-    for (const [i, fault] of (['EIO', 'ENOSPC', 'short', 'flip'] as const).entries()) {
-      for (let call = i % SHARE; call < calls.length; call += SHARE) {
-        for (const end of ['crash', 'kill'] as const) {
-          const disk = new SimulatedDisk();
-          const simulation = new FileLogSimulation(disk, options);
-          try {
-            await runWithFault([simulation, script], disk, call, fault);
-            await simulation.check(end === 'crash' ? disk.afterCrash({ names: 0, bytes: 0 }) : disk.afterKill());
-          } catch (error) {
-            const message = `${fault} at call ${call}, ${calls[call]}, then ${end}: ${(error as Error).message}`;
-            throw new Error(message, { cause: error });
-          }
-        }
-      }
-    }
+    expect(await failAtEachCall(script, options)).toBeGreaterThan(20);
   });
 });
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { FileLogOptions } from '../../../../src/entries/log-file.js';
 import { FileLogSimulation, type Action } from '../../../support/logs/file-log-simulation.js';
 import { randomSeed } from '../../../support/random/random-seed.js';
-import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedDisk, SYSTEMS, withReader } from '../../../support/logs/simulated-disk.js';
 import { TestRandom } from '../../../support/random/test-random.js';
 
 const LOGS = 60;
@@ -23,13 +23,14 @@ function randomAction(random: TestRandom): Action {
 async function testLog(seed: number): Promise<void> {
   const random = new TestRandom(seed);
   const fsync: FileLogOptions['fsync'] = random.pick(['always', 'always', 'never', { everyMs: 1 }]);
-  let disk = new SimulatedDisk();
+  let disk = new SimulatedDisk(random.pick(SYSTEMS));
   const simulation = new FileLogSimulation(disk, {
     fsync,
     isSync: random.bool(0.4),
     segmentBytes: random.pick([400, 600, 2000]),
   });
   for (let restart = 0; restart < 6; restart++) {
+    if (random.bool(0.5)) withReader(disk);
     const at = disk.calls.length + random.below(150);
     const fault = random.pick(['crash', 'crash', 'crash', 'EIO', 'ENOSPC', 'short', 'flip'] as const);
     disk.faults = (call) => (call === at ? fault : undefined);

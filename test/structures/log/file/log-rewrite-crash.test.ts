@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { ByteLog, LogChange } from '../../../../src/log/byte-log.js';
 import { bodiesAfter, bodyOf, collect, schemaOf } from '../../../support/logs/byte-log-contract.js';
-import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+import { SimulatedDisk, withReader } from '../../../support/logs/simulated-disk.js';
 import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 import { snapshotBytes } from '../../../support/logs/snapshot-bytes.js';
 
@@ -66,15 +66,16 @@ async function check(host: SimulatedHost, disk: SimulatedDisk, first: number, ac
 }
 
 describe.each([
-  ['of a log in an older format', false],
-  ['of a log in the new format', true],
-])('an erasure %s', (_, isSecond) => {
+  ['of a log in an older format', false, 'linux'],
+  ['of a log in the new format', true, 'linux'],
+  ['on Windows, while a reader keeps all files open', false, 'windows'],
+] as const)('an erasure %s', (_, isSecond, system) => {
   it('takes effect completely or not at all if the machine crashes, whatever unsynced data remain', async () => {
     const first = COUNT + (isSecond ? 1 : 0);
     let checks = 0;
     for (let call = 0, isOver = false; !isOver; call++) {
       const host = new SimulatedHost();
-      const disk = new SimulatedDisk();
+      const disk = withReader(new SimulatedDisk(system));
       const begin = (): void => {
         const start = disk.calls.length;
         disk.faults = (at) => (at === start + call ? 'crash' : undefined);
@@ -102,7 +103,7 @@ describe.each([
     for (const fault of ['EIO', 'ENOSPC'] as const) {
       for (let call = 0, hasFailed = true; hasFailed; call++) {
         const host = new SimulatedHost();
-        const disk = new SimulatedDisk();
+        const disk = withReader(new SimulatedDisk(system));
         hasFailed = false;
         const begin = (): void => {
           const start = disk.calls.length;
