@@ -80,9 +80,9 @@ export interface ServeOptions<
   /** Members to add to the generated `openapi.json`, such as `info`, `security` and `components.securitySchemes`. */
   readonly openApi?: Readonly<Record<string, unknown>>;
   /**
-   * The key that signs the tokens with which clients resume syncing: at least 32 random characters, the same in all
-   * processes. Default: a random key, so a client downloads all its data again when it reaches another process or the
-   * server has restarted.
+   * The key that signs the tokens with which clients resume syncing, and the URLs of forwarded requests: at least 32
+   * random characters, the same in all processes. Default: a random key, so a client downloads all its data again when
+   * it reaches another process or the server has restarted.
    */
   readonly secret?: string | undefined;
   /** Limits on requests, queries and connections. Those that you omit keep their defaults. */

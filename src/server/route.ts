@@ -1,3 +1,5 @@
+import type { ForwardFailures } from './forwarding/forward-failures.js';
+import type { OriginalHeads } from './forwarding/original-heads.js';
 import type { Reply } from './http/exchange.js';
 import type { RequestContext, RequestParts } from './request-context.js';
 import type { StateReader } from './resources/state-reader.js';
@@ -22,6 +24,8 @@ export interface ServerParts extends RequestParts {
   readonly store: ServedStore;
   readonly users: UserLimits;
   readonly reader: StateReader;
+  readonly originalHeads: OriginalHeads;
+  readonly forwardFailures: ForwardFailures;
   /** Reports an error to the operator. It never throws. */
   readonly onError: (error: unknown) => void;
   /** Aborts when the handler is closed. */

@@ -3,6 +3,8 @@ import type { User } from '../protocol/caller.js';
 import { HOSTING, type Hosting } from '../stores/hosting.js';
 import type { Stores } from '../stores/stores-types.js';
 import { Authenticator } from './authenticator.js';
+import { ForwardFailures } from './forwarding/forward-failures.js';
+import { OriginalHeads } from './forwarding/original-heads.js';
 import { host } from './host.js';
 import type { RequestHead } from './http/exchange.js';
 import { respondToFetch } from './http/fetch-transport.js';
@@ -133,7 +135,8 @@ function createHandler(
   given: AnyServeOptions,
   routingOf: (parts: ServerParts) => Routing,
 ): StoreHandler {
-  const { onError = host.logError } = given;
+  const { onError: report = host.logError } = given;
+  const onError = (error: unknown): void => void reportError(report, error);
   const closing = new AbortController();
   const limits = resolveLimits(given.limits);
   const store = storeOf(served);
@@ -144,13 +147,15 @@ function createHandler(
     scheduler: new Scheduler(),
     memory: new MemoryAccount(limits),
     reader: new StateReader(store),
-    onError: (error) => void reportError(onError, error),
+    originalHeads: new OriginalHeads(given.secret),
+    forwardFailures: new ForwardFailures(onError),
+    onError,
     closed: closing.signal,
   };
   const requests = new OpenRequests(parts.closed);
   const routing = routingOf(parts);
   const responder = new Responder({ ...parts, ...routing, origins: new Origins(given.origins), requests });
-  const respond: Respond = (incoming) => responder.respond(incoming);
+  const respond: Respond = (incoming) => responder.respond(parts.originalHeads.restore(incoming));
   const handler = (request: Request, source?: unknown) => respondToFetch(respond, request, source);
   return Object.assign(handler, {
     close: () => closing.abort(),

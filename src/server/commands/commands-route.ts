@@ -90,7 +90,7 @@ function handlerOf(
     context.checkUser(body.user);
     users.charge(context.userId, 'commandsPerSecond', body.commands.length);
     if (runner === undefined || ('role' in served && served.role === 'reader'))
-      return askWriter(served, forward, context, json);
+      return askWriter(served, forward, parts, context, json);
     const sizes = body.commands.map(({ input }) => measure(input));
     // Each input is held twice: as it was sent, and as its schema has returned it.
     const bytes = 2 * sizes.reduce((sum, size) => sum + size.bytes, 0);

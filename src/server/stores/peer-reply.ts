@@ -1,14 +1,11 @@
-import type { Problem } from '../../protocol/problem.js';
+import { RETURNED_HEADERS } from '../forwarding/forwarded-answer.js';
 import type { Reply } from '../http/exchange.js';
 import { outputReply } from '../http/output-reply.js';
 import type { PeerResponse } from './peer-call.js';
 import { NDJSON, SSE, streamReply, type StreamFormat } from '../reads/stream-formats.js';
 import type { RequestContext } from '../request-context.js';
 import { Output } from '../resources/output.js';
-import { NO_SUCH_PATH } from '../router.js';
 import { movedError } from './store-problems.js';
-
-const RETURNED = ['content-type', 'retry-after', 'www-authenticate'];
 
 /** Undefined unless the answer is a stream. */
 export function streamFormatOf({ statusCode, headers }: PeerResponse): StreamFormat | undefined {
@@ -44,15 +41,6 @@ export async function readAnswer(response: PeerResponse, context: RequestContext
     throw error;
   }
   const { headers, body } = outputReply(output);
-  const returned = Object.entries(response.headers).filter(([name]) => RETURNED.includes(name));
+  const returned = Object.entries(response.headers).filter(([name]) => RETURNED_HEADERS.includes(name));
   return { status: response.statusCode!, headers: { ...headers, ...(Object.fromEntries(returned) as object) }, body };
-}
-
-/** True if the other process is closing. @throws if the answer shows that the address has a wrong path */
-export function isFromClosing({ status, headers, body }: Reply): boolean {
-  const isProblem = headers['content-type']?.startsWith('application/problem+json') === true;
-  if (!isProblem || typeof body !== 'string') return false;
-  const { code, detail } = JSON.parse(body) as Problem;
-  if (status === 404 && detail?.startsWith(NO_SUCH_PATH) === true) throw new Error(detail);
-  return code === 'StoreClosed';
 }

@@ -1,7 +1,8 @@
 // A request as it is passed on. It keeps its host, path and credentials, so the receiver can run `authenticate` and
-// `storeOf` itself. The added headers grant nothing: one prevents further forwarding, and the other can only refuse.
+// `storeOf` itself. The two headers below grant nothing: one prevents further forwarding, the other can only refuse.
 
 import type { Forwarding } from '../../stores/catalog.js';
+import type { OriginalHeads } from '../forwarding/original-heads.js';
 import type { Incoming } from '../http/exchange.js';
 import { badRequest } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
@@ -35,7 +36,12 @@ export function forwardingOf(incoming: Incoming): Forwarding {
 }
 
 /** @throws (rejects) `ProblemError` */
-export async function peerRequest(context: RequestContext, address: URL, prefix: StorePrefix): Promise<PeerRequest> {
+export async function peerRequest(
+  context: RequestContext,
+  address: URL,
+  prefix: StorePrefix,
+  originalHeads: OriginalHeads,
+): Promise<PeerRequest> {
   const { incoming, received, storeName } = context;
   const [, authority, wholePath] = /^\w+:\/\/([^/]*)(.*)$/s.exec(incoming.head.url) ?? [];
   const host = incoming.header('host') ?? authority ?? '';
@@ -43,6 +49,7 @@ export async function peerRequest(context: RequestContext, address: URL, prefix:
   if (wholePath === undefined || !/^[^/\\?#\s]+$/.test(host)) throw badRequest('the request', 'has an invalid host');
   // Headers that Connection lists stay: a client could otherwise remove those that a proxy has added.
   const headers = Object.fromEntries([...incoming.head.headers].filter(([name]) => !NOT_FORWARDED.test(name)));
+  Object.assign(headers, originalHeads.headersFor(incoming.head));
   headers['host'] = host;
   headers[HOPS] = incoming.header(HOPS) === undefined ? '1' : '2';
   headers[FORWARDED_STORE] = encodeURIComponent(storeName!);

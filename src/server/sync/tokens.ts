@@ -1,9 +1,8 @@
 import type { Position } from '../../entries/index.js';
 import type { User } from '../../protocol/caller.js';
-import { isSameSignature, signerOf } from '../../protocol/signature.js';
+import { isSameSignature } from '../../protocol/signature.js';
 import type { SyncResume } from '../../protocol/sync.js';
-import { host } from '../host.js';
-import { invalidOption } from '../limits.js';
+import { signerOfSecret } from '../secret.js';
 
 /** What a token says about the client that has it. */
 export interface Held extends Position {
@@ -12,8 +11,6 @@ export interface Held extends Position {
   /** The subscriptions of which it has no rows, because they have failed. */
   readonly failed: readonly number[];
 }
-
-const SECRET_MIN = 32;
 
 /** What a token says, whoever has signed it. */
 export function claimsOf(token: string): Held {
@@ -32,9 +29,7 @@ export class Tokens {
 
   /** @throws `DefinitionInvalid` */
   static of(secret: unknown): Tokens {
-    if (secret !== undefined && (typeof secret !== 'string' || secret.length < SECRET_MIN))
-      throw invalidOption('secret', `must be a text of at least ${SECRET_MIN} random characters`);
-    return new Tokens(signerOf(secret === undefined ? host.randomBytes(SECRET_MIN) : new TextEncoder().encode(secret)));
+    return new Tokens(signerOfSecret(secret));
   }
 
   /** Tokens that are valid for one of many stores, even if another is a copy with the same lineage. */

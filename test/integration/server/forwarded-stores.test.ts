@@ -78,6 +78,18 @@ it.each(['', '/teams', '/teams/{store}'])('keeps the host, path and origin with 
   expect(storeOf.mock.calls.map(([{ url }]) => url)).toEqual(Array(2).fill('http://a.localhost/teams/a/commands'));
 });
 
+it.each([undefined, 's'.repeat(32)])('keeps the scheme https with the secret %s', async (secret) => {
+  const storeOf = vi.fn<(request: { url: string }) => string>(() => 'a');
+  const { front } = await setUp({ storeOf, secret });
+  const send = front.sendTo('https://app.test');
+  expect((await member(send, 'a', { origin: 'https://app.test' }).add('1')).status).toBe(200);
+  await (await send('/changes?from=1', {})).body!.cancel();
+  expect(storeOf.mock.calls.map(([{ url }]) => url)).toEqual([
+    ...Array(2).fill('https://app.test/commands'),
+    ...Array(2).fill('https://app.test/changes?from=1'),
+  ]);
+});
+
 it('forwards a body that Express has parsed', async () => {
   const { front, owner, a } = await setUp({}, '/api');
   for (const { http, handler } of [front, owner])

@@ -136,8 +136,10 @@ describe('a shared store', () => {
     const self: string = await listen(nodeHandler(handlerOf(reader, { forward: () => self })));
     const broken = await listen((request) => request.socket.destroy());
     const request = { id: '1', ...open('a') };
-    expect((await postTo(reader, { forward: () => self })(request)).body.reason).toBe('NotWriter');
-    expect((await postTo(reader, { forward: () => broken })(request)).body.code).toBe('OutcomeUnknown');
+    expect((await postTo(reader, { forward: () => self, onError: () => {} })(request)).body.reason).toBe('NotWriter');
+    expect((await postTo(reader, { forward: () => broken, onError: () => {} })(request)).body.code).toBe(
+      'OutcomeUnknown',
+    );
   });
 
   it('runs commands once if two writers get them at the same time', async () => {
