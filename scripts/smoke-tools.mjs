@@ -16,7 +16,7 @@ export const TOOLS = [
 ];
 
 /** The first block of code in a language that follows a text in a page of the docs. */
-function blockIn(page, after, language) {
+export function blockIn(page, after, language) {
   const text = readFileSync(new URL(`../docs/${page}`, import.meta.url), 'utf8');
   return new RegExp(`${after}.*?^\`\`\`${language}\n(.*?)^\`\`\`$`, 'ms').exec(text)[1];
 }
@@ -79,6 +79,27 @@ test('the other entries load', () => {
   expect([typeof inspector, typeof specificationOf]).toEqual(['function', 'function']);
 });
 `;
+// Bun's default `idleTimeout` closes a silent connection within 12 s.
+const QUIET_STREAMS = `import * as t from 'io-ts';
+import { createStore, table } from 'memoir';
+import { serve } from 'memoir/server';
+
+const store = createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
+const handler = serve(store, { authenticate: () => ({ user: { id: 'ada' } }), access: { tasks: { read: true } } });
+const server = Bun.serve({ hostname: '127.0.0.1', port: 0, fetch: handler });
+const body = JSON.stringify({ subscriptions: [{ from: 'tasks' }] });
+const answers = await Promise.all([
+  fetch(new URL('changes', server.url)),
+  fetch(new URL('sync', server.url), { method: 'POST', headers: { 'content-type': 'application/json' }, body }),
+]);
+const texts = Promise.all(answers.map((answer) => answer.text()));
+await Bun.sleep(13_000);
+store.transact((tx) => tx.tasks.insert({ id: 'after the silence' }));
+await Bun.sleep(1000);
+handler.close();
+console.log((await texts).map((text) => text.includes('after the silence')).join());
+await server.stop(true);
+`;
 const FASTIFY = `import fastify from 'fastify';
 import * as t from 'io-ts';
 import { createStore, table } from 'memoir';
@@ -137,6 +158,11 @@ export function checkTools(project) {
       expectNextRun(command, [...args, 'main.js']);
     });
   }
+  check('Bun.serve keeps quiet streams open', () => {
+    write('quiet-streams.mjs', QUIET_STREAMS);
+    const [command, ...args] = runtimes.Bun();
+    expectOutput(run(command, [...args, 'quiet-streams.mjs']), 'true,true');
+  });
   check('Node opens the folder that all of them wrote', () => expectNextRun(node, ['main.js']));
 
   check('Fastify mounts the inspector', () => {

@@ -19,6 +19,7 @@ export const host = {
       return undefined;
     }
   },
+  isBun: (): boolean => 'Bun' in globalThis,
   randomBytes: (length: number): Uint8Array => crypto.getRandomValues(new Uint8Array(length)),
   fetch: (url: URL, init: RequestInit): Promise<Response> => fetch(url, init),
   /** Unlike `fetch`, these can pass on the header Host. Every runtime that can open many stores has them. */

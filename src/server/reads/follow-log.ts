@@ -9,7 +9,7 @@
 
 import type { Position, Tables, View } from '../../entries/index.js';
 import { platform, startTimer, type AnyBatch, type RunMeter, type Steps } from '../../entries/internal.js';
-import { HEARTBEAT_MS } from '../../protocol/sync.js';
+import { heartbeatMs } from '../heartbeat.js';
 import type { Chunk } from '../http/exchange.js';
 import { closedError, erasedError, ProblemError } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
@@ -98,7 +98,7 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
       if (hasOutput || platform.elapsed() >= heartbeatAt) {
         if (hasOutput) yield* this.#chunks();
         else yield this.#options.format.write({ type: 'heartbeat', position: this.#position });
-        heartbeatAt = platform.elapsed() + HEARTBEAT_MS;
+        heartbeatAt = platform.elapsed() + heartbeatMs();
       } else if (head > this.#position.offset) {
         await this.#erasuresNoted;
         await this.#context.run(this.#writeNext(head));

@@ -13,7 +13,8 @@
 import { equalPlain, startTimer, type Steps } from '../../entries/internal.js';
 import type { Problem } from '../../protocol/problem.js';
 import { SESSIONS } from '../../protocol/session-table-names.js';
-import { HEARTBEAT_MS, type SyncReplaces, type SyncStart } from '../../protocol/sync.js';
+import type { SyncReplaces, SyncStart } from '../../protocol/sync.js';
+import { heartbeatMs } from '../heartbeat.js';
 import { closedError, ProblemError, problemOf } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
 import { StoreStates } from '../resources/store-states.js';
@@ -208,7 +209,7 @@ export class Hub implements FeedListener {
   }
 
   #scheduleHeartbeat(): void {
-    this.#cancelHeartbeat = startTimer(HEARTBEAT_MS, () => {
+    this.#cancelHeartbeat = startTimer(heartbeatMs(), () => {
       this.#scheduleHeartbeat();
       this.encoder.forget();
       this.#parts.scheduler.run(this, this.#sendHeartbeats()).catch((error: unknown) => this.onEnd(error));

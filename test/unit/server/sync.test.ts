@@ -115,14 +115,19 @@ describe('the sync stream', () => {
     expect(await resumed.next()).toMatchObject({ type: 'delta', put: { tickets: [seen(1, 'a', 'v8')] } });
   });
 
-  it('sends heartbeats with the newest position', async () => {
+  it.each([
+    ['Node', HEARTBEAT_MS],
+    ['Bun', 5000],
+  ])('sends heartbeats with the newest position, on %s after %i ms', async (runtime, ms) => {
+    if (runtime === 'Bun') vi.stubGlobal('Bun', {});
+    onTestFinished(() => void vi.unstubAllGlobals());
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
     const { store, as, mirror } = await synced();
     const whenIdle = watchJobs();
     store.transact((tx) => tx.tickets.delete(3));
     await whenIdle();
-    vi.advanceTimersByTime(HEARTBEAT_MS);
+    vi.advanceTimersByTime(ms);
     expect(await mirror.next()).toMatchObject({ type: 'heartbeat', position: { offset: 2 } });
     expect((await (await as('ada').sync([TICKETS], mirror)).next()).type).toBe('delta');
   });
