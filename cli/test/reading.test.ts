@@ -135,9 +135,11 @@ describe('a folder that its program writes to', () => {
 });
 
 describe('a folder of an earlier release', () => {
+  const releases = ['release-8270c26', 'release-81871ed'].flatMap((release) => [`${release}/avro`, `${release}/json`]);
+
   it.each(['segments', 'restored', 'killed', 'unsynced'])('%s: its rows, log and history are read', async (name) => {
-    for (const codec of ['avro', 'json']) {
-      const dir = golden(`release-8270c26/${codec}/${name}`);
+    for (const release of releases) {
+      const dir = golden(`${release}/${name}`);
       const rows = valuesIn(await memoir('rows', dir, 'orders', '--json'));
       expect(rows.length).toBeGreaterThan(0);
       expect(valuesIn(await memoir('log', dir, '--json')).length).toBeGreaterThan(0);

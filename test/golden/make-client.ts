@@ -1,5 +1,5 @@
 /**
- * Bundles the client of release 0.3, for the simulation of tabs. Unpack the package of that release, and run
+ * Bundles the client of a release, for the simulation of tabs. Unpack the package of that release, and run
  * `npx tsx test/golden/make-client.ts PACKAGE_FOLDER FILE`.
  */
 import { writeFileSync } from 'node:fs';

@@ -12,7 +12,7 @@ import { dataIn, openRelease, releaseFolder, rowsOf } from '../../support/stores
 import { root } from '../../support/repository/repository.js';
 import type { Row, Store } from '../../model/harness/store-types.js';
 
-const folders = ['releases-50a5953', 'releases-6', 'releases-7'];
+const folders = ['releases-50a5953', 'releases-6', 'releases-7', 'releases-81871ed'];
 const cases = folders.flatMap((folder) =>
   [avro, json].flatMap((codec) => [true, false].map((hasSnapshot) => ({ folder, codec, hasSnapshot }))),
 );

@@ -10,10 +10,12 @@ import { timerOptions, writeTimers } from '../../golden/timer-history.js';
 import { root } from '../../support/repository/repository.js';
 import { releaseFolder } from '../../support/stores/releases.js';
 
-describe.each([avro, json])('a folder with timers, and rows as $name', (codec) => {
+const cases = ['timers-6', 'timers-81871ed'].flatMap((folder) => [avro, json].map((codec) => ({ folder, codec })));
+
+describe.each(cases)('$folder with rows as $codec.name', ({ folder, codec }) => {
   it.each([true, false])('has all timers, and fires them (with its snapshot: %s)', async (hasSnapshot) => {
     const { dir } = releaseFolder();
-    cpSync(join(root, 'test/golden/timers-6', codec.name), dir, { recursive: true });
+    cpSync(join(root, 'test/golden', folder, codec.name), dir, { recursive: true });
     if (!hasSnapshot) rmSync(join(dir, 'snapshot-0000000000000005.avro'));
     await using store = await openStore({ ...timerOptions, log: fileLog({ dir, codec }), clock: () => 6000 });
     expect(listTimers(store.now())).toMatchObject([

@@ -2,16 +2,17 @@ import { describe, expect, it } from 'vitest';
 
 import { randomSeed } from '../../support/random/random-seed.js';
 import { simulateTabs } from '../../support/tabs/simulate-tabs.js';
+import type { Release } from '../../support/tabs/tab.js';
 import type { Mode } from '../../support/tabs/world.js';
 
 /** The number of seeds in each mode. */
 const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 12);
 
 /** Returns the number of commands that the user has made in a run, on average. */
-async function simulateSeeds(mode: Mode): Promise<number> {
+async function simulateSeeds(mode: Mode, releases?: readonly Release[]): Promise<number> {
   let commands = 0;
   for (let seed = randomSeed; seed < randomSeed + SEEDS; seed++)
-    commands += (await simulateTabs(mode, seed)).commands.length;
+    commands += (await simulateTabs(mode, seed, releases)).commands.length;
   return commands / SEEDS;
 }
 
@@ -22,6 +23,10 @@ describe('several tabs on one storage', { timeout: 60_000 + SEEDS * 5000 }, () =
 
   it('go online and send their own commands once while the storage does not answer', async () => {
     expect(await simulateSeeds('stalling')).toBeGreaterThan(5);
+  });
+
+  it('keep all guarantees beside tabs of release 0.4', async () => {
+    expect(await simulateSeeds('sound', ['present', 'previous'])).toBeGreaterThan(5);
   });
 
   it('lose and repeat no command beside tabs of release 0.3, or after a rollback to it', async () => {
@@ -37,7 +42,7 @@ describe('the simulation of tabs', () => {
   ] as const)('finds %s in the client of release 0.3', async (_, mode, fault) => {
     const runSeeds = async (): Promise<void> => {
       for (let seed = 1; seed <= 200; seed++)
-        await simulateTabs(mode, seed, 'released').catch((error: Error) => {
+        await simulateTabs(mode, seed, ['released']).catch((error: Error) => {
           if (fault.test(error.message)) throw error;
         });
     };

@@ -44,7 +44,10 @@ const DEFINITIONS = `
 
 export const loadClient = {
   present: loader<ClientLibrary>(bundle(`${DEFINITIONS} export { connect } from './client.js';`)),
-  released: loader<ClientLibrary>(gunzipSync(readFileSync(join(root, 'test/golden/client-50a5953.js.gz'))).toString()),
+  /** Release 0.4, which gives the same guarantees. */
+  previous: loader<ClientLibrary>(unzip('client-81871ed.js.gz')),
+  /** Release 0.3. */
+  released: loader<ClientLibrary>(unzip('client-50a5953.js.gz')),
 };
 
 export const loadServer = loader<ServerLibrary>(
@@ -52,6 +55,10 @@ export const loadServer = loader<ServerLibrary>(
     export { createStore, openReplica } from './index.js';
     export { serve, sessionTables } from './server.js';`),
 );
+
+function unzip(name: string): string {
+  return gunzipSync(readFileSync(join(root, 'test/golden', name))).toString();
+}
 
 function bundle(contents: string): string {
   const { outputFiles } = buildSync({

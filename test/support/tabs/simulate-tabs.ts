@@ -16,13 +16,17 @@ const FIRST_CARDS = 6;
 const PAUSES_MS = [5, 50, 50, 300, 300, 1500, 6000];
 
 /**
- * @param release the client under test
+ * @param releases the clients under test
  * @throws if a guarantee does not hold, with the seed and the steps
  */
-export async function simulateTabs(mode: Mode, seed: number, release: Release = 'present'): Promise<World> {
+export async function simulateTabs(
+  mode: Mode,
+  seed: number,
+  releases: readonly Release[] = ['present'],
+): Promise<World> {
   const world = new World(mode, seed);
   try {
-    await takeSteps(world, new User(world, mode === 'mixed' ? [release, 'released'] : [release]));
+    await takeSteps(world, new User(world, mode === 'mixed' ? [...releases, 'released'] : releases));
     return world;
   } catch (error) {
     const journal = world.server.journal.map(({ label, isAccepted }, i) => `${i}:${label}${isAccepted ? '' : '!'}`);

@@ -79,7 +79,7 @@ export class World {
   }
 
   async open(release: Release, views: readonly View[]): Promise<Tab> {
-    const name = `${release === 'released' ? 'old tab' : 'tab'} ${this.#checkers.size + 1}`;
+    const name = `${release === 'present' ? 'tab' : 'old tab'} ${this.#checkers.size + 1}`;
     this.note(`open ${name} with ${views.map((view) => `"${view.name}"`).join(', ')}`);
     let tab!: Tab;
     await this.loop.run(() => {
@@ -144,7 +144,7 @@ export class World {
     const isOfStorage = name === 'MemoirError' && ['LogRefused', 'OutcomeUnknown'].includes(code);
     if (rejected !== undefined) rejected.isReported = true;
     else if (mayStorageFail && isOfStorage) this.warned.add(tab);
-    else if (tab.release === 'present') this.fail(`${tab.name} reports ${inspect(error)}`);
+    else if (tab.release !== 'released') this.fail(`${tab.name} reports ${inspect(error)}`);
   };
 
   /** The command that the server has rejected with this error, if any. */
