@@ -1,6 +1,7 @@
 // Installs memoir in an empty folder from its tarball, and uses it as its users do: in plain Node, by import and
 // require(), under the type checker, libraries' types included, and with Jest, esbuild, Bun, Deno and Fastify.
-// Meanwhile it installs the last commit from git. The argument is a tarball; without one, it builds and packs.
+// It also installs the last commit: from git, and by the README's commands (see smoke-install.mjs).
+// The argument is a tarball; without one, it builds and packs.
 import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,6 +9,7 @@ import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 
+import { checkInstalling } from './smoke-install.mjs';
 import { checkTools, TOOLS } from './smoke-tools.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -140,10 +142,10 @@ const CHECKERS = {
 
 let folder;
 const write = (name, text) => writeFileSync(join(folder, name), text);
-const run = (command, args, cwd = folder) => {
+const run = (command, args, cwd = folder, variables = {}) => {
   // Bun and Deno keep their caches in the folder, and do not call their makers.
   const caches = { DENO_DIR: join(folder, 'deno-cache'), BUN_RUNTIME_TRANSPILER_CACHE_PATH: '0' };
-  const env = { ...process.env, ...caches, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1', NO_COLOR: '1' };
+  const env = { ...process.env, ...variables, ...caches, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1', NO_COLOR: '1' };
   return execFileSync(command, args, { cwd, env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).trim();
 };
 const expectOutput = (actual, expected) => {
@@ -253,6 +255,8 @@ try {
   // The binaries are in packages for each platform. Install scripts would only copy them.
   check('the tools install', () => run('npm', [...INSTALL, '--ignore-scripts', ...TOOLS]));
   checkTools({ folder, elsewhere, check, write, run, expectOutput });
+  const program = () => readFileSync(join(folder, 'readme.js'), 'utf8');
+  checkInstalling({ root, elsewhere, program, check, run, expectOutput });
 
   const failure = await gitFailure;
   folder = fromGit;

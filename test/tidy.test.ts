@@ -89,6 +89,13 @@ describe('the repository', () => {
     );
   });
 
+  it('names the tarball of the present version in its documents', () => {
+    const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
+    const documents = all.filter(({ path }) => path.endsWith('.md'));
+    const names = documents.flatMap(({ text }) => text.match(/memoir-[\d.]+tgz/g) ?? []);
+    expect(new Set(names)).toEqual(new Set([`memoir-${version}.tgz`]));
+  });
+
   it('has test titles in the present tense', () => {
     expectNone(testNameProblems(tests), 'Write "returns the row", not "should return".');
   });

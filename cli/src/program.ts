@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 
+import manifest from '../package.json' with { type: 'json' };
 import { backupCommand, restoreCommand } from './subcommands/backup.js';
 import { compactCommand } from './subcommands/compact.js';
 import { diffCommand } from './subcommands/diff.js';
@@ -44,13 +45,14 @@ const COMMANDS = [
   storesCommand,
 ];
 
-/** @param write receives the text of `--help` */
+/** @param write receives the text of `--help` and `--version` */
 export function createProgram(terminal: Terminal, write: (text: string) => void): Command {
   const program = new Command('memoir')
     .description(
       'Reads any data folder of memoir, or log in PostgreSQL, without the program that wrote it, also while that ' +
         'program runs.',
     )
+    .version(manifest.version, '--version', 'print the version of memoir')
     .addHelpText('after', `\n${EXIT_CODES}\n\n"memoir COMMAND --help" has examples.`);
   for (const create of COMMANDS)
     program.addCommand(

@@ -41,11 +41,11 @@ describe('memoir info', () => {
     expect((await memoir('info', dir)).err).toBe(`memoir: ${dir} has no memoir data, but ${join(dir, 'data')} has\n`);
   });
 
-  it('reads folders of earlier releases', async () => {
+  it.each(['release-8270c26', 'release-81871ed'])('reads the folders of %s', async (release) => {
     for (const codec of ['avro', 'json'])
-      for (const name of readdirSync(join(root, 'test/golden/release-8270c26', codec))) {
+      for (const name of readdirSync(join(root, 'test/golden', release, codec))) {
         if (name.includes('.')) continue;
-        const dir = golden(`release-8270c26/${codec}/${name}`);
+        const dir = golden(`${release}/${codec}/${name}`);
         expect((await memoir('info', dir)).out, name).toContain('table    orders: id (key)');
         expect((await memoir('verify', dir)).code, name).toBe(0);
       }
@@ -59,6 +59,11 @@ it('lists every command with examples in its help', async () => {
   const names = [...out.matchAll(/^ {2}([a-z]+) .*</gm)].map((found) => found[1]!);
   expect(names).toContain('info');
   for (const name of names) expect((await memoir(name, '--help')).out, name).toContain(`memoir ${name}`);
+});
+
+it('prints the version of the package', async () => {
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
+  expect(await memoir('--version')).toEqual({ code: 0, out: `${version}\n`, err: '' });
 });
 
 it('says which command or option is wrong', async () => {

@@ -1,0 +1,56 @@
+// The part of the smoke test that runs the install commands of the README and the docs as they are written, in a fresh
+// clone of the last commit and in empty projects. MEMOIR_NEWEST_NODE is the path of a Node that the newest npm and pnpm
+// support. Without it, the commands run with the npm of this machine, and pnpm is left out.
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { delimiter, dirname, join, resolve } from 'node:path';
+
+import { blockIn } from './smoke-tools.mjs';
+
+const NEWEST = { npm: '12.2.3', pnpm: '12.31.0' };
+
+/** The commands in a block of shell code, without their comments. */
+function commandsIn(block) {
+  return block.split('\n').map((line) => line.replace(/ +#.*/, ''));
+}
+
+/** @param smoke `program` returns the README's first program, as JavaScript */
+export function checkInstalling(smoke) {
+  const { root, elsewhere, program, check, run, expectOutput } = smoke;
+  const [build, install] = commandsIn(blockIn('../README.md', '# memoir', 'sh'));
+  const node = process.env['MEMOIR_NEWEST_NODE'];
+  const managers = join(elsewhere, 'managers');
+  const first = node ? [join(managers, 'node_modules/.bin'), dirname(resolve(node))] : [];
+  const env = { PATH: [...first, process.env['PATH']].join(delimiter) };
+  const shell = (command, cwd) => run('sh', ['-c', command], cwd, env);
+  const installs = { npm: install };
+  if (node) {
+    installs.pnpm = commandsIn(blockIn('tools.md', 'Then add it', 'sh')).find((line) => line.startsWith('pnpm '));
+    check(`npm ${NEWEST.npm} and pnpm ${NEWEST.pnpm} install`, () => {
+      mkdirSync(managers);
+      // pnpm's install script puts its binary in place.
+      const manifest = { dependencies: NEWEST, allowScripts: { pnpm: true } };
+      writeFileSync(join(managers, 'package.json'), JSON.stringify(manifest));
+      run('npm', ['install', '--silent', '--no-audit', '--no-fund'], managers);
+      for (const [name, version] of Object.entries(NEWEST))
+        expectOutput(shell(`${name} --version`, elsewhere), version);
+    });
+  } else console.log('skip the newest npm and pnpm: set MEMOIR_NEWEST_NODE to the path of Node 26');
+
+  const clone = join(elsewhere, 'clone');
+  check("the README's command builds the tarball in a fresh clone", () => {
+    run('git', ['clone', '--quiet', root, clone], elsewhere);
+    shell(build, clone);
+  });
+  for (const [name, command] of Object.entries(installs)) {
+    check(`the documented command of ${name} installs the library and the command line`, () => {
+      const project = join(elsewhere, `with-${name}`);
+      mkdirSync(project);
+      writeFileSync(join(project, 'package.json'), '{"private":true,"type":"module"}');
+      writeFileSync(join(project, 'readme.js'), program());
+      shell(command.replace('/path/to/memoir', '../clone'), project);
+      if (!shell('node readme.js', project).includes('urgent at 1: ')) throw new Error('it printed something else');
+      const { version } = JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8'));
+      expectOutput(shell('npx --offline memoir --version', project), version);
+    });
+  }
+}
