@@ -6,8 +6,14 @@ import { platform } from '../../platform/platform.js';
 /** A process that has not appended for this time no longer has a turn, in ms. */
 const ACTIVE_MS = 500;
 
-/** Turns are taken for this time after transactions had to run again, in ms. */
+/** Turns are taken for this time after the last sign that processes compete, in ms. */
 const CONTENDED_MS = 1000;
+
+/** Lost appends in a row that show competition. One only shows that the process had not read the newest block. */
+export const LOSSES_MIN = 2;
+
+/** Turns end when this many in a row were left unfinished: the processes have little to write. */
+const UNFINISHED_MAX = 2;
 
 /** An append that takes longer no longer holds transactions back, in ms. */
 const APPEND_MS_MAX = 1000;
@@ -18,8 +24,8 @@ const APPEND_MS_MAX = 1000;
  */
 const ROUND_MS = 60;
 
-/** Processes that append one after the other within this time are likely to meet, in ms. */
-const MEETING_MS = 100;
+/** A process that takes longer to begin its turn was not waiting for it, in ms. */
+const HANDOVER_MS_MAX = 100;
 
 /** How often a process that appends looks whether another one asks for a turn, in ms. */
 const REQUESTS_MS = 40;
@@ -30,7 +36,7 @@ const PATIENCE = 4;
 /** The longest wait for a process that has reserved the next append, in ms. */
 const RESERVED_MS_MAX = 20_000;
 
-/** The weight of the newest turn in the average. */
+/** The weight of the newest time in the average. */
 const WEIGHT = 1 / 4;
 
 /**
@@ -38,6 +44,9 @@ const WEIGHT = 1 / 4;
  * just appended is usually first again, and the transactions of the others run in vain. The last block of a turn says
  * so. A process may have nothing to write when it is its turn, so the next one goes on after a while. As long as
  * processes rarely meet, nobody waits. Turns only save work: the log itself decides.
+ *
+ * In a handover, one process finishes its turn, and the next in order appends. Only handovers are timed, and only they
+ * prolong the turns. Any other pause between two blocks includes a wait that this class has caused.
  */
 export class AppendTurns {
   readonly #log: Pick<BlockLog, 'process' | 'askForTurn' | 'readTurnRequest' | 'report'>;
@@ -49,13 +58,17 @@ export class AppendTurns {
   /** When its turn began, and whether it is over. */
   #turnAt = -Infinity;
   #isOver = false;
-  /** When transactions last had to run again. */
-  #conflictAt = -Infinity;
+  /** When processes were last seen to compete. */
+  #contendedAt = -Infinity;
+  /** The appends that this process has lost since its last block. */
+  #losses = 0;
+  /** The turns in a row that were left unfinished. */
+  #unfinished = 0;
   /** When the append of this process began that is in progress, and whether its turn ends with it. */
   #appendingAt = -Infinity;
   #isEnding = false;
-  /** The average time from the entries of one process to those of another, in ms. */
-  #turnMs = 5;
+  /** The average time of a handover, in ms. */
+  #handoverMs = 5;
   /** The average time of an append of this process, in ms. */
   #appendMs = 5;
   #isAsking = false;
@@ -80,19 +93,8 @@ export class AppendTurns {
     }
     this.#active.set(process, now);
     if (process === this.#reserved?.process && process !== this.#log.process) this.#reserved = undefined;
-    if (process !== this.#last) {
-      const turnMs = now - this.#lastAt;
-      if (turnMs < MEETING_MS) {
-        // Without turns, they would have met again.
-        if (this.#isContended()) this.#conflictAt = now;
-        this.#turnMs += (turnMs - this.#turnMs) * WEIGHT;
-      }
-      this.#turnAt = now;
-    } else if (this.#isOver) {
-      // The others have missed their turns, perhaps because their connections are slow.
-      this.#turnMs = Math.min(MEETING_MS, 2 * this.#turnMs);
-      this.#turnAt = now;
-    }
+    if (process === this.#log.process) this.#losses = 0;
+    if (process !== this.#last || this.#isOver) this.#recordTurn(process, now);
     this.#last = process;
     this.#lastAt = now;
     this.#appendingAt = -Infinity;
@@ -102,12 +104,12 @@ export class AppendTurns {
 
   /** Must be called when transactions are reverted because another process was first. */
   recordConflict(): void {
-    this.#conflictAt = platform.elapsed();
+    if (++this.#losses >= LOSSES_MIN) this.#contendedAt = platform.elapsed();
     // They wait for the block of that process.
     this.#isEnding = true;
   }
 
-  /** Lets the others wait for this process, unless they do so already. Call when its transactions must run again. */
+  /** Lets the others wait for this process, unless they do so already. Call when they keep it from appending. */
   ask(): void {
     const { process } = this.#log;
     if (this.#isAsking || platform.elapsed() - (this.#active.get(process) ?? -Infinity) < ACTIVE_MS / 2) return;
@@ -159,6 +161,24 @@ export class AppendTurns {
     return this.#isEnding;
   }
 
+  /** Call with the first block of a turn, before it becomes the last one. */
+  #recordTurn(process: string, now: number): void {
+    this.#turnAt = now;
+    const isContended = this.#isContended();
+    this.#unfinished = isContended && !this.#isOver ? this.#unfinished + 1 : 0;
+    if (!isContended) return;
+    const pauseMs = now - this.#lastAt;
+    if (!this.#isOver) {
+      if (this.#unfinished >= UNFINISHED_MAX && this.#losses < LOSSES_MIN) this.#contendedAt = -Infinity;
+    } else if (process === this.#last) {
+      // The others have missed their turns, perhaps because their connections are slow.
+      if (this.#placeOf(process) > 0) this.#handoverMs = Math.min(HANDOVER_MS_MAX, 2 * this.#handoverMs);
+    } else if (this.#placeOf(process) === 0 && pauseMs < HANDOVER_MS_MAX) {
+      this.#contendedAt = now;
+      this.#handoverMs += (pauseMs - this.#handoverMs) * WEIGHT;
+    }
+  }
+
   /** Gives a turn to a process that has asked for one. */
   async #look(): Promise<void> {
     if (platform.elapsed() - this.#lookedAt <= REQUESTS_MS) return;
@@ -170,7 +190,7 @@ export class AppendTurns {
     this.#found = request.id;
     if (request.process === this.#log.process) return;
     this.#active.set(request.process, this.#lookedAt);
-    this.#conflictAt = this.#lookedAt;
+    this.#contendedAt = this.#lookedAt;
     if (request.process === this.#reserved?.process) this.#reserved = undefined;
     // Of two processes that reserve, the faster one appends.
     if (request.reservedMs > 0 && this.#reserved?.process !== this.#log.process)
@@ -187,9 +207,12 @@ export class AppendTurns {
   }
 
   async #wait(remainingMs: () => number): Promise<void> {
+    const start = platform.elapsed();
     for (let ms = remainingMs(); ms > 0; ms = remainingMs()) {
       // The reservation may have been withdrawn.
       if (this.#reserved !== undefined) void this.#look();
+      // After a whole round, the others may not know that this process waits.
+      else if (platform.elapsed() - start > ROUND_MS) this.ask();
       this.#changed ??= new Cancellation();
       await platform.wait(ms, this.#changed);
     }
@@ -209,15 +232,20 @@ export class AppendTurns {
     const { process } = this.#log;
     const isMine = this.#last === process && !this.#isOver;
     if (isMine) return 0;
+    const place = this.#placeOf(process);
+    const turns = this.#isOver ? place : place + 1 / 2;
+    return this.#lastAt + turns * PATIENCE * Math.max(this.#handoverMs, this.#appendMs) - platform.elapsed();
+  }
+
+  /** The number of processes whose turns come between the newest turn and that of an active process. */
+  #placeOf(process: string): number {
     const ring = this.#ring();
     const after = ring.filter((other) => other > this.#last);
-    const place = [...after, ...ring.slice(0, ring.length - after.length)].indexOf(process);
-    const turns = this.#isOver ? place : place + 1 / 2;
-    return this.#lastAt + turns * PATIENCE * Math.max(this.#turnMs, this.#appendMs) - platform.elapsed();
+    return [...after, ...ring.slice(0, ring.length - after.length)].indexOf(process);
   }
 
   #isContended(): boolean {
-    return platform.elapsed() - this.#conflictAt < CONTENDED_MS;
+    return platform.elapsed() - this.#contendedAt < CONTENDED_MS;
   }
 
   /** The active processes, in the order of their turns. */

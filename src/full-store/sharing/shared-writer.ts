@@ -12,7 +12,7 @@ import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { runUpgrades } from '../../features/upgrades/run-upgrades.js';
 import type { DurableWriter } from '../writers/durable-writer.js';
 import type { FullWriter } from '../writers/full-writer.js';
-import type { AppendTurns } from './append-turns.js';
+import { LOSSES_MIN, type AppendTurns } from './append-turns.js';
 import { BlockReceiver, type BlockReceiverParts } from './block-receiver.js';
 import { sharedErasureLog } from './shared-erasure.js';
 import { recordRelease } from '../../features/encoding/log-history.js';
@@ -258,7 +258,7 @@ export class SharedWriter implements FullWriter {
 
   async #attempts<A>(attempt: () => Promise<A>, isAlone = false): Promise<A> {
     const { turns, log } = this.#parts;
-    for (;;) {
+    for (let attempts = 1; ; attempts++) {
       if (log.writer === ANY_PROCESS) await turns.ready();
       const { epoch } = log;
       if (this.#alone !== undefined && !isAlone) await this.#alone;
@@ -268,7 +268,7 @@ export class SharedWriter implements FullWriter {
       } catch (error) {
         if (!(error instanceof LogMoved)) throw error;
       }
-      if (log.writer === ANY_PROCESS && !isAlone) turns.ask();
+      if (log.writer === ANY_PROCESS && !isAlone && attempts >= LOSSES_MIN) turns.ask();
       await this.#receiver.whenResumed();
       if (log.epoch !== epoch || log.isOutdated) throw rewoundRefusal();
     }
