@@ -1,6 +1,6 @@
 import { MemoirError } from '../entries/index.js';
 import type { Batch, Events, ReadableStore, Store, Tables, VerifiedSnapshot } from '../entries/index.js';
-import { detached, binarySearch, concatBytes, platform, startTimer } from '../entries/internal.js';
+import { detached, binarySearch, concatBytes, onAbort, platform, startTimer } from '../entries/internal.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
 import { INSPECT, readOnlyStore } from './read-only-store.js';
@@ -191,11 +191,11 @@ export class ReplicatedFsm {
     return new Promise((resolve) => {
       const wake = (): void => {
         this.#waits.delete(wake);
-        signal?.removeEventListener('abort', wake);
+        stopListening();
         resolve();
       };
       this.#waits.add(wake);
-      signal?.addEventListener('abort', wake);
+      const stopListening = onAbort(signal, wake);
     });
   }
 

@@ -1,7 +1,7 @@
 import { Subscription } from 'rxjs';
 
 import { MemoirError, type ReadableStore, type Tables } from '../entries/index.js';
-import { equalPlain } from '../entries/internal.js';
+import { equalPlain, onAbort } from '../entries/internal.js';
 import type { Watched } from './types.js';
 
 export type View = ReturnType<ReadableStore<Tables>['now']>;
@@ -40,12 +40,9 @@ export async function watch<A>(
       act();
     };
     const fail = (error: unknown): void => settle(() => reject(error));
-    const onAbort = (): void => fail(new MemoirError('WaitAborted', 'the blocking query was aborted'));
-    const onTimeout = (): void => settle(() => resolve(watched(current as A)));
-    timeout.addEventListener('abort', onTimeout);
-    subscription.add(() => timeout.removeEventListener('abort', onTimeout));
-    signal?.addEventListener('abort', onAbort);
-    subscription.add(() => signal?.removeEventListener('abort', onAbort));
+    const abort = (): void => fail(new MemoirError('WaitAborted', 'the blocking query was aborted'));
+    subscription.add(onAbort(timeout, () => settle(() => resolve(watched(current as A)))));
+    subscription.add(onAbort(signal, abort));
     // `subscribe` emits the first result synchronously and may settle the promise. `add` then unsubscribes at once.
     const results = store.live(query, { label: 'watch()' }).subscribe({
       next: (result) => {
@@ -56,7 +53,7 @@ export async function watch<A>(
       complete: () => fail(new MemoirError('StoreClosed', 'the state machine was closed during a blocking query')),
     });
     subscription.add(results);
-    if (signal?.aborted === true) onAbort();
+    if (signal?.aborted === true) abort();
   });
 }
 

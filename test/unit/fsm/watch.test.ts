@@ -149,6 +149,22 @@ describe('waitFor', () => {
     expect(await stateOf(fsm.waitFor(3))).toBeUndefined();
   });
 
+  it('shares one listener with all other waits and blocking queries on a signal', async () => {
+    const fsm = machine();
+    put(fsm, 1, 'a');
+    const controller = new AbortController();
+    const { signal } = controller;
+    const listen = vi.spyOn(signal, 'addEventListener');
+    const waits = Array.from({ length: 12 }, () => [
+      fsm.waitFor(9, { signal }),
+      fsm.watch(() => 0, { since: 1, timeoutMs: 1000, signal }),
+    ]).flat();
+    expect(await stateOf(Promise.race(waits))).toBe('pending');
+    expect(listen).toHaveBeenCalledOnce();
+    controller.abort();
+    for (const wait of waits) expect(await stateOf(wait)).toEqual(withCode('WaitAborted'));
+  });
+
   it('rejects if the caller aborts it, or the machine is closed', async () => {
     const fsm = machine();
     const controller = new AbortController();
