@@ -18,6 +18,7 @@ export type { CommandNames, CommandStacks, StackTop, UndoStep } from '../feature
 export type { AnyBatch, AnyChange } from '../log/batch.js';
 export { RECORDING, withoutRecording } from '../log/command-record.js';
 export { offsetAtTime, timeOfHead } from '../log/format/stored-entries.js';
+export { isLogPool } from '../log/log-pools.js';
 export { onAbort, unlessAborted } from '../platform/abort.js';
 export { detached } from '../platform/async-context.js';
 export { binarySearch } from '../platform/binary-search.js';

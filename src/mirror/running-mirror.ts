@@ -74,7 +74,7 @@ export class RunningMirror implements Mirror {
     this.#cancelTimer?.();
     await this.#running;
     for (const waiter of this.#waiters) waiter.reject(this.#closedError());
-    this.#settings.database.close();
+    await this.#settings.database.close();
   }
 
   #start(): void {

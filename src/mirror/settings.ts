@@ -2,7 +2,8 @@ import { MemoirError, type EventSchemas, type ReadableStore, type Tables } from 
 import { checkOptions, show, type CurrentSchema } from '../entries/internal.js';
 import { digestOfText } from '../protocol/definitions.js';
 import type { Database } from './databases/database.js';
-import { Postgres, type Pool } from './databases/postgres.js';
+import type { Pool } from './databases/mirror-pool.js';
+import { Postgres } from './databases/postgres.js';
 import { Sqlite } from './databases/sqlite.js';
 import { layoutOf, type Layout, type Target } from './layout/layout.js';
 import { isValidName } from './layout/names.js';

@@ -4,6 +4,7 @@ import { Cancellation, onAbort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
 import { settlesWithin } from '../../platform/settles-within.js';
+import { addLogPool } from '../log-pools.js';
 import { isServerError, isStandby, isTransient, NoAnswer, postgresError } from './postgres-errors.js';
 import type { PostgresOptions } from './postgres-options.js';
 
@@ -104,6 +105,7 @@ export class PostgresClient {
         fallback_application_name: 'memoir',
       });
     countUser(this.pool, 1);
+    addLogPool(this.pool);
   }
 
   /** The time limit of a first attempt. */
@@ -112,7 +114,7 @@ export class PostgresClient {
   }
 
   /**
-   * Runs work on one connection.
+   * Runs work on one connection. The work must not wait for another one, which a full pool would never give.
    *
    * @throws (rejects) a `MemoirError` of the work; `OutcomeUnknown` if a commit may have happened; `LogRefused`,
    *   `StoreClosed`

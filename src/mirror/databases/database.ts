@@ -51,7 +51,7 @@ export interface Database {
   /** Lets a column hold another type, and keeps its indexes, but not its values. False if it cannot. */
   changeType(query: Query, change: TypeChange): Promise<boolean>;
   /** Call when no transaction is open. The user's pool or connection stays open. */
-  close(): void;
+  close(): Promise<void> | void;
 }
 
 /** An open transaction. */

@@ -3,22 +3,7 @@ import { digestOfText } from '../../protocol/definitions.js';
 import { quote } from '../layout/names.js';
 import { POSTGRES_TYPES } from './column-types.js';
 import { attempt, type Database, type Query, type Relation, type TypeChange } from './database.js';
-
-interface Emitter {
-  on(event: 'error', listener: () => void): unknown;
-  off(event: 'error', listener: () => void): unknown;
-}
-
-interface Client extends Emitter {
-  query(config: object): Promise<{ readonly rows: Awaited<ReturnType<Query>> }>;
-  release(destroy: boolean): void;
-}
-
-/** What is used of pg, which this entry does not import. */
-export interface Pool extends Emitter {
-  readonly totalCount: number;
-  connect(callback: (error: Error | undefined, client: Client | undefined) => void): void;
-}
+import { ignore, MirrorPool, type Client, type Pool } from './mirror-pool.js';
 
 /** A program may have set parsers of its own, or binary results, for all queries. */
 const AS_TEXT = { getTypeParser: () => String };
@@ -46,24 +31,20 @@ const MARKED_TABLES = `
 
 const INDEXES = 'select indexname::text as name from pg_catalog.pg_indexes where schemaname = $1 and tablename = $2';
 
-/** Without a listener, a lost connection ends the process. The next statement finds out. */
-function ignore(): void {}
-
 /** Keeps no state in a session, so a pooler may give each transaction another one. */
 export class Postgres implements Database {
   readonly types = POSTGRES_TYPES;
   readonly same = 'is not distinct from';
   readonly temporary = 'pg_temp';
-  readonly #pool: Pool;
+  readonly #pool: MirrorPool;
   readonly #schema: string;
   readonly #timeoutMs: number;
   #patience = 1;
 
   constructor(pool: Pool, schema: string, timeoutMs: number) {
-    this.#pool = pool;
+    this.#pool = MirrorPool.join(pool);
     this.#schema = schema;
     this.#timeoutMs = timeoutMs;
-    pool.on('error', ignore);
   }
 
   parameter(index: number): string {
@@ -130,8 +111,8 @@ export class Postgres implements Database {
     return attempt(query, `alter table ${table} alter column ${column} type ${to} using null`);
   }
 
-  close(): void {
-    this.#pool.off('error', ignore);
+  close(): Promise<void> {
+    return this.#pool.leave();
   }
 
   async #lock(query: Query, name: string): Promise<void> {
@@ -153,13 +134,7 @@ export class Postgres implements Database {
   }
 
   async #connect(): Promise<Client> {
-    const connecting = new Promise<Client>((resolve, reject) => {
-      // With a callback, the listener is there before the connection can report an error.
-      this.#pool.connect((error, client) => {
-        client?.on('error', ignore);
-        return client === undefined ? reject(error!) : resolve(client);
-      });
-    });
+    const connecting = this.#pool.connect();
     if (await settlesWithin(this.#timeoutMs, connecting)) return connecting;
     connecting.then((late) => late.release(true), ignore);
     throw new Error(`the pool has given no connection to PostgreSQL within ${this.#timeoutMs} ms`);
