@@ -27,10 +27,10 @@ export class RowWriter {
   }
 
   async add(row: Values): Promise<void> {
-    const { database } = this.#session;
+    const { database, types } = this.#session;
     const parameters: string[] = [];
     for (const [i, { kind }] of this.#target.columns.entries()) {
-      const value = row[i] === undefined || row[i] === null ? null : database.types[kind].encode(row[i] as never);
+      const value = row[i] === undefined || row[i] === null ? null : types[kind].encode(row[i] as never);
       if (typeof value === 'string' || value instanceof Uint8Array) this.#bytes += value.length;
       parameters.push(database.parameter(this.#values.length));
       this.#values.push(value);

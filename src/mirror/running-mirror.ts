@@ -158,7 +158,7 @@ export class RunningMirror implements Mirror {
     return database.transaction(name, (run) => {
       const query: Query = (text, values) =>
         this.#closing === undefined ? run(text, values) : Promise.reject(this.#closedError());
-      return this.#updater.update({ database, query }, wasReset);
+      return this.#updater.update(query, wasReset);
     });
   }
 

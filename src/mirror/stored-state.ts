@@ -2,7 +2,7 @@
 
 import { MemoirError, type Position } from '../entries/index.js';
 import { show } from '../entries/internal.js';
-import type { Session } from './databases/database.js';
+import type { Database, Query, Session } from './databases/database.js';
 import { quote } from './layout/names.js';
 
 /** A column or table that the mirror has made: its names in the database and in the store. */
@@ -36,13 +36,15 @@ export interface State extends Position {
   /** Counts the comparisons. It tells a takeover by another process from a database that went back to a backup. */
   readonly generation: number;
   readonly tables: readonly MadeTable[];
+  /** Whether dates with signed years have a sort key in SQLite. A mirror keeps the form that it was made with. */
+  readonly sortsDates?: boolean;
 }
 
 const TABLE = 'memoir_mirrors';
 const FORMAT = 1;
 
 /** Creates the table if it is missing. */
-export async function readState({ database, query }: Session, name: string): Promise<State | undefined> {
+export async function readState(database: Database, query: Query, name: string): Promise<State | undefined> {
   const table = database.table(TABLE);
   const found = await database.inspect(query, TABLE, TABLE);
   if (found?.hasMark === false) throw foreignTableError(name, TABLE);

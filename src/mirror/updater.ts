@@ -12,7 +12,7 @@ import { platform, show } from '../entries/internal.js';
 import { digestOfText } from '../protocol/definitions.js';
 import { applyBatches } from './apply-batches.js';
 import { Comparison } from './comparison.js';
-import type { Session } from './databases/database.js';
+import type { Query, Session } from './databases/database.js';
 import { Leftovers } from './leftovers.js';
 import { readBatches } from './read-batches.js';
 import type { MirrorSettings } from './settings.js';
@@ -40,15 +40,17 @@ export class Updater {
   }
 
   /** @param wasReset true if the state of the store was replaced since the last update */
-  async update(session: Session, wasReset: boolean): Promise<Update> {
-    const { store, name } = this.#settings;
-    const state = await readState(session, name);
+  async update(query: Query, wasReset: boolean): Promise<Update> {
+    const { store, database, name } = this.#settings;
+    const state = await readState(database, query, name);
     if (state !== undefined) {
       // Another process may know more of a shared log.
       if (state.lineage !== store.lineage || state.offset > store.head || state.floor > store.retainedFrom)
         await store.sync?.();
       if (this.#leavesToOther(state)) return { state, warnings: this.#takeoverWarnings(state), standsBy: true };
     }
+    const types = sortsDates(state) ? database.types : (database.unsortedTypes ?? database.types);
+    const session = { database, query, types };
     const update = await this.#write(session, state, wasReset);
     const after = await this.#expireEvents(session, update.state);
     if (after !== state) await writeState(session, name, after);
@@ -146,7 +148,19 @@ export class Updater {
     for (const table of made) tables.push(await leftovers.prune(table));
 
     const generation = (before?.generation ?? 0) + 1;
-    const state = { ...staged, floor, releases, digest: layout.digest, generation, tables };
+    const state = {
+      ...staged,
+      floor,
+      releases,
+      digest: layout.digest,
+      generation,
+      tables,
+      sortsDates: sortsDates(before),
+    };
     return { state, warnings: leftovers.warnings };
   }
+}
+
+function sortsDates(state: State | undefined): boolean {
+  return state === undefined || state.sortsDates === true;
 }

@@ -24,11 +24,17 @@ export const SQLITE_TYPES: Database['types'] = {
   number: { sql: 'real', encode: (value) => value },
   // A column with a numeric type would round long digits (https://sqlite.org/datatype3.html#type_affinity).
   bigint: { sql: '', encode: (value: bigint) => int64(value) ?? String(value) },
-  date: { sql: 'text', encode: (value: Date) => value.toJSON() },
+  date: { sql: 'text', encode: sortableDate },
   string: { sql: 'text', encode: withoutNul },
   // node:sqlite binds an empty array that has no memory as null.
   bytes: { sql: 'blob', encode: (value: Uint8Array) => (value.length > 0 ? value : new Uint8Array(1).subarray(1)) },
   json: { sql: 'text', encode: jsonText },
+};
+
+/** For a mirror whose state lacks `sortsDates`. */
+export const SQLITE_TYPES_UNSORTED: Database['types'] = {
+  ...SQLITE_TYPES,
+  date: { sql: 'text', encode: (value: Date) => value.toJSON() },
 };
 
 function int64(value: number | bigint): bigint | undefined {
@@ -49,6 +55,14 @@ function timestamp(date: Date): string | null {
   const afterYear = date.toISOString().replace(/^[+-]?\d+/, '');
   const digits = String(year > 0 ? year : 1 - year).padStart(4, '0');
   return `${digits}${afterYear}${year > 0 ? '' : ' BC'}`;
+}
+
+/** ISO 8601 gives a sign to the years outside 0 to 9999, whose texts then sort wrongly. They get a sort key in front. */
+function sortableDate(date: Date): string | null {
+  const year = date.getUTCFullYear();
+  if (year > 9999) return `~ ${date.toJSON()}`;
+  if (year < 0) return `-${1_000_000 + year} ${date.toJSON()}`;
+  return date.toJSON();
 }
 
 /** PostgreSQL refuses NUL in `text` and `jsonb`, and the functions of SQLite take it for the end of a text. */

@@ -29,6 +29,8 @@ export interface TypeChange {
 /** All that differs between PostgreSQL and SQLite. */
 export interface Database {
   readonly types: Readonly<Record<ColumnKind, ColumnType>>;
+  /** The types for a mirror whose state lacks `sortsDates`, if they differ. */
+  readonly unsortedTypes?: Database['types'];
   /** The operator for equality under which null equals null. */
   readonly same: string;
   /** The schema of temporary tables. */
@@ -58,6 +60,8 @@ export interface Database {
 export interface Session {
   readonly database: Database;
   readonly query: Query;
+  /** How this mirror writes values. */
+  readonly types: Database['types'];
 }
 
 /** Runs a statement that the database may refuse, without ending the transaction. Returns whether it has run. */

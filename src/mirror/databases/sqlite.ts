@@ -1,5 +1,5 @@
 import { quote } from '../layout/names.js';
-import { SQLITE_TYPES } from './column-types.js';
+import { SQLITE_TYPES, SQLITE_TYPES_UNSORTED } from './column-types.js';
 import type { Database, Query, Relation, TypeChange } from './database.js';
 
 /** What a mirror uses of a `Database` of better-sqlite3, or of a `DatabaseSync` of node:sqlite. */
@@ -16,6 +16,7 @@ const TABLES_WITH_TEXT = "select name from main.sqlite_master where type = 'tabl
 
 export class Sqlite implements Database {
   readonly types = SQLITE_TYPES;
+  readonly unsortedTypes = SQLITE_TYPES_UNSORTED;
   readonly same = 'is';
   readonly temporary = 'temp';
   readonly #connection: SqliteDatabase;
