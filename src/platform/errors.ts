@@ -53,6 +53,7 @@ export interface ErrorFields {
     | 'ProjectionDiffers'
     | 'LogRewound'
     | 'MirrorFailed'
+    | 'ServerUnsupported'
     | 'NodeLocal'
     | 'QueryInvalid'
     | 'QueryTooLarge'

@@ -2,6 +2,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { BlockRange, BlockTransaction, ExpectedBlock, Slice } from '../blocks/block-store.js';
 import type { Query } from './postgres-client.js';
 import { LOCK_MS, type LogTables } from './postgres-tables.js';
+import { timelineOf } from './postgres-timeline.js';
 
 /** Where a log is, and how its appends are announced. */
 export interface LogPlace extends LogTables {
@@ -32,16 +33,6 @@ const COLUMNS = {
 /** A condition that is true, and limits the waits for locks in the rest of the transaction. */
 export function lockTimeout(ms: number): string {
   return `set_config('lock_timeout', '${ms}', true) is not null`;
-}
-
-/**
- * The cluster, its timeline, and the table: the first differs after a move to another server, the second after a
- * promotion or a point-in-time recovery, the third after a dump was restored. The name of a WAL file begins with the
- * timeline; `pg_control_checkpoint` has the old one until the next checkpoint.
- */
-export function timelineOf(table: string): string {
-  return `concat_ws('/', (select system_identifier from pg_control_system()),
-    left(pg_walfile_name(pg_current_wal_lsn()), 8), ${table}::regclass::oid)`;
 }
 
 /** The SQL of a log. Bytes are read as base64, which does not depend on `bytea_output` and is shorter than hex. */

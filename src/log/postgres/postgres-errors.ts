@@ -6,6 +6,9 @@ import { MemoirError } from '../../platform/errors.js';
 /** A standby refuses writes with the first code, and the functions about WAL with the second. */
 const STANDBY = ['25006', '55000'];
 
+/** A function needs another setting, is not supported, is not granted, or does not exist. */
+const FUNCTION_REFUSED = ['55000', '0A000', '42501', '42883'];
+
 /**
  * A lost connection, a serialization failure or deadlock, too many connections, a shutdown or a cancelled statement, a
  * lock that is not free, a transaction that was idle, and tables that another session creates at the same time.
@@ -56,6 +59,10 @@ export function isServerError(error: unknown): boolean {
 /** Whether the server is a standby, which it may be only until a failover is complete. */
 export function isStandby(error: unknown): boolean {
   return STANDBY.includes(codeOf(error));
+}
+
+export function isFunctionRefused(error: unknown): boolean {
+  return FUNCTION_REFUSED.includes(codeOf(error));
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { BlockRange, ExpectedBlock } from '../blocks/block-store.js';
-import { bytesOf, timelineOf, type LogPlace } from './log-statements.js';
+import { bytesOf, type LogPlace } from './log-statements.js';
+import { timelineOf } from './postgres-timeline.js';
 import type { PostgresClient, Row } from './postgres-client.js';
 
 /** The most blocks and values that are loaded, and the most bytes of each kind. */

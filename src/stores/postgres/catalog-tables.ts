@@ -8,6 +8,7 @@ import {
   tablesIn,
   type LogTables,
 } from '../../log/postgres/postgres-tables.js';
+import { checkTimeline } from '../../log/postgres/postgres-timeline.js';
 
 /** The qualified and quoted names of the tables. */
 export interface CatalogTables extends LogTables {
@@ -22,6 +23,7 @@ export function catalogTablesIn(schema: string): CatalogTables {
 
 /** Finds the tables, and creates them if they are missing. docs/format.md describes their columns. */
 export async function openCatalogTables(client: PostgresClient, given: string | undefined): Promise<CatalogTables> {
+  await checkTimeline(client);
   const schema = given ?? (await defaultSchema(client));
   await openTables(client, schema);
   const tables = catalogTablesIn(schema);

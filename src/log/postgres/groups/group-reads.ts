@@ -1,5 +1,6 @@
 import type { ExpectedBlock } from '../../blocks/block-store.js';
-import { bytesOf, timelineOf } from '../log-statements.js';
+import { bytesOf } from '../log-statements.js';
+import { timelineOf } from '../postgres-timeline.js';
 import type { LogTables } from '../postgres-tables.js';
 import { byteaArray, unnest } from './array-parameters.js';
 import type { GroupStatement } from './call-queue.js';

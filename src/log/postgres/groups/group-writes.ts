@@ -1,6 +1,7 @@
 // Rows are found by subqueries, which are lookups by the primary key. A join could be planned as a scan.
 import type { ExpectedBlock } from '../../blocks/block-store.js';
-import { lockTimeout, timelineOf, type LogPlace } from '../log-statements.js';
+import { lockTimeout, type LogPlace } from '../log-statements.js';
+import { timelineOf } from '../postgres-timeline.js';
 import { LOCK_MS, type LogTables } from '../postgres-tables.js';
 import { byteaArray, unnest } from './array-parameters.js';
 import type { GroupStatement } from './call-queue.js';

@@ -5,6 +5,7 @@ import type { LogCaps } from '../../byte-log.js';
 import { AppendListener } from '../append-listener.js';
 import { PostgresClient } from '../postgres-client.js';
 import { openTables, readDurability, type LogTables } from '../postgres-tables.js';
+import { checkTimeline } from '../postgres-timeline.js';
 import { CallQueue } from './call-queue.js';
 import { groupReads, type ReadAnswer, type ReadRequest } from './group-reads.js';
 import { groupAppends, groupPuts, type AppendAnswer, type AppendRequest, type PutRequest } from './group-writes.js';
@@ -86,6 +87,7 @@ export class SharedPool {
 }
 
 async function openSharedTables(client: PostgresClient, schema: string | undefined): Promise<SharedTables> {
+  await checkTimeline(client);
   const durability = await readDurability(client);
   const tables = await openTables(client, schema);
   return {
