@@ -58,6 +58,12 @@ export class Consumers {
     return false;
   }
 
+  /** Lets all writers go on, because the store closes. */
+  stopBlocking(): void {
+    this.#blocking.clear();
+    for (const wake of this.#pendingWriters.splice(0)) wake();
+  }
+
   /** Resolves when `isFull` is false, in the order of the calls. */
   async waitForRoom(): Promise<void> {
     while (this.isFull) await new Promise<void>((resolve) => this.#pendingWriters.push(resolve));

@@ -17,6 +17,9 @@ import { OutboxWriter } from './outbox-writer.js';
 const FINISH_MS = 5000;
 const STOP_MS = 1000;
 
+/** How long `close` waits for the log to take note that other processes may run the effects, in ms. */
+const HANDOVER_MS = 5000;
+
 /** Decides which process runs an effect. */
 interface EffectLease {
   start(): void;
@@ -146,7 +149,7 @@ export class OutboxProcessor implements Listener {
     await settlesWithin(FINISH_MS, finished);
     this.#stop();
     await settlesWithin(STOP_MS, finished);
-    await this.#lease?.close();
+    if (this.#lease !== undefined) await settlesWithin(HANDOVER_MS, this.#lease.close());
     for (const { recorder } of this.#effects) recorder.stop();
     this.#isClosed = true;
     this.#advanced();

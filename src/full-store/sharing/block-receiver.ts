@@ -5,13 +5,15 @@ import { renewedError } from '../../log/blocks/block-chain.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import type { BlockReader } from '../../log/blocks/block-reader.js';
 import { continues, isMarker, LogMoved, type Block } from '../../log/blocks/block.js';
+import type { SharedLogPlan } from '../../log/blocks/shared-log.js';
 import type { LogEntry } from '../../log/byte-log.js';
-import { onAbort } from '../../platform/abort.js';
+import { Cancellation, onAbort } from '../../platform/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import { settlesWithin } from '../../platform/settles-within.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
+import { timedOutError, unansweredError } from '../../txn/commit/commit-errors.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import { MemoryCommitter } from '../../txn/commit/committer.js';
 import { FOREIGN_ERASURE } from '../../features/erasure/targets/erasure-plan.js';
@@ -45,6 +47,7 @@ export interface BlockReceiverParts {
   readonly log: BlockLog;
   readonly election: WriterElection;
   readonly schedule: SnapshotSchedule;
+  readonly plan: Pick<SharedLogPlan, 'timeoutMs'>;
 }
 
 /** Applies the blocks of other processes to a store, and reads the log again if it cannot be continued. */
@@ -58,6 +61,10 @@ export class BlockReceiver {
   /** Decodes the blocks of other processes, as long as the number of tables is the same. */
   #decoder: { readonly tables: number; readonly decode: (entry: LogEntry) => AnyBatch } | undefined;
   #failure: { readonly cause: unknown } | undefined;
+  /** Ends the wait for the block that has caused a conflict. */
+  #conflict: Cancellation | undefined;
+  /** The error of the last such wait that took too long. */
+  #timeout: MemoirError | undefined;
   /** How often the log was read again. */
   reloads = 0;
   /** Resolves when the state may be replaced. Called while no append is in progress. */
@@ -70,21 +77,52 @@ export class BlockReceiver {
     this.#parts = receiver;
     this.#hasCalls = hasCalls;
     this.#applier = new BatchApplier({ engine, committer, allMetadata, transactions });
+    receiver.queue.onConflict = () => void this.#limitConflict();
   }
 
   stop(): void {
     this.#ends.abort();
+    this.#conflict?.abort();
     this.advanced();
   }
 
-  /** @throws `LogRefused` if this has ended with an error: nothing would resume the queue after a conflict */
+  /** @throws `LogRefused` or `StoreClosed` if this has ended: nothing would resume the queue after a conflict */
   checkReceiving(): void {
     if (this.#failure !== undefined) throw unreadableError(this.#failure.cause);
+    if (this.#isOver()) throw new MemoirError('StoreClosed', 'the store is closed; it can only be read');
   }
 
-  /** Resolves when the blocks that have stopped the queue are applied. */
+  /** Resolves when the blocks that have stopped the queue are applied. @throws (rejects) `LogRefused` if none comes */
   async whenResumed(): Promise<void> {
+    const earlier = this.#timeout;
     while (this.#parts.queue.isSuspended && !this.#isOver()) await this.nextAdvance();
+    if (this.#timeout !== earlier) throw this.#timeout!;
+  }
+
+  /** Rejects the waiting transactions if no block arrives after a conflict. Later ones try to append again. */
+  async #limitConflict(): Promise<void> {
+    if (this.#isOver()) return;
+    const { queue, plan } = this.#parts;
+    const conflict = new Cancellation();
+    this.#conflict = conflict;
+    await platform.wait(plan.timeoutMs, conflict);
+    if (conflict.aborted) return;
+    const error = unansweredError(timedOutError(plan.timeoutMs, undefined));
+    this.#timeout = error;
+    queue.takeBack(() => error);
+    this.#resume();
+    this.advanced();
+  }
+
+  /** From here on, the queue waits for this receiver, which resumes it however its work ends. */
+  #suspend(): Promise<void> {
+    this.#conflict?.abort();
+    return this.#parts.queue.suspend();
+  }
+
+  #resume(): void {
+    this.#conflict?.abort();
+    this.#parts.queue.resume();
   }
 
   /** Resolves when an erasure that a read has met in the log is applied. */
@@ -101,12 +139,14 @@ export class BlockReceiver {
       try {
         if (isOutdated) await this.#reload();
         isOutdated = false;
-        // Ends only when this store or its connection is closed.
-        return await this.#receiveAll(ending.signal);
+        await this.#receiveAll(ending.signal);
+        // That ends only when this store or its connection is closed.
+        this.#disconnect(new MemoirError('StoreClosed', 'the connection to the database is closed'));
       } catch (error) {
         const code = error instanceof MemoirError ? error.code : '';
-        if (this.#isOver() || code === 'StoreClosed') return;
-        if (isOutdatedRead(error)) isOutdated = true;
+        if (this.#isOver()) return;
+        if (code === 'StoreClosed') this.#disconnect(error);
+        else if (isOutdatedRead(error)) isOutdated = true;
         else if (code !== 'LogRefused') this.#fail(error);
         else {
           this.#parts.log.report(error);
@@ -116,10 +156,17 @@ export class BlockReceiver {
         stopListening();
         ending.abort();
         // Until the state is up to date, the log refuses appends, and transactions run again.
-        this.#parts.queue.resume();
+        this.#resume();
         this.advanced();
       }
     }
+  }
+
+  /** Refuses further transactions. The program has closed the connection itself, so this is not reported. */
+  #disconnect(cause: unknown): void {
+    if (this.#isOver()) return;
+    this.#failure = { cause };
+    this.stop();
   }
 
   /** Ends the store, because the log cannot be read any more. */
@@ -149,7 +196,7 @@ export class BlockReceiver {
       } finally {
         // While further blocks are waiting, an append would be refused.
         const mayAppend = this.#hasCalls() && block.endsTurn !== true;
-        if (queue.isSuspended && !(mayAppend && (await settlesWithin(1, next)))) queue.resume();
+        if (queue.isSuspended && !(mayAppend && (await settlesWithin(1, next)))) this.#resume();
         this.advanced();
       }
     }
@@ -165,15 +212,18 @@ export class BlockReceiver {
     const newest = log.newest!;
     if (block.index <= newest.index) return;
     log.checkNext(block);
-    if (block.process === log.process && block.epoch === newest.epoch) {
-      // Own batches are applied when their append resolves.
-      if (block.bodies.length > 0 || block.generation !== newest.generation) return;
-      log.accept(block);
-      return election.update();
+    if (block.process === log.process && block.epoch === newest.epoch && block.generation === newest.generation) {
+      if (block.bodies.length === 0) {
+        log.accept(block);
+        return election.update();
+      }
+      // Own batches are applied when their append resolves. If it rejects, they are read like those of others.
+      await queue.whenAppended();
+      if (block.index <= log.newest!.index) return;
     }
     // Before a later marker, the answer to an own append is missing.
     if (isMarker(block, newest) && block.index === newest.index + 1) return log.accept(block);
-    await queue.suspend();
+    await this.#suspend();
     const { index } = log.newest!;
     if (block.index <= index) return;
     log.checkNext(block);
@@ -233,7 +283,7 @@ export class BlockReceiver {
   /** Reads the log again and replaces the state: it was restored, has lost its end, or has dropped unread batches. */
   async #reload(): Promise<void> {
     const { log, queue, parts, election } = this.#parts;
-    await queue.suspend();
+    await this.#suspend();
     await this.beforeReload();
     // `log` moves together with the state: an append after unread blocks would damage the log.
     const latest = await log.latest();
@@ -248,7 +298,7 @@ export class BlockReceiver {
     replaceState(parts, state, log.lineage, !continues(newest, before));
     end?.(true);
     this.reloads++;
-    queue.resume();
+    this.#resume();
     this.advanced();
     if (newest.epoch === before.epoch) election.update();
     else {
@@ -278,7 +328,7 @@ export class BlockReceiver {
     log.erasure = latest.erasure;
     this.reloads++;
     for (const [block, entries] of next) if (block.index > log.newest!.index) this.#apply(block, entries);
-    queue.resume();
+    this.#resume();
     this.advanced();
     return true;
   }
@@ -289,6 +339,7 @@ export class BlockReceiver {
     const isBehind = (): boolean => log.isOutdated || log.newest!.index < index || parts.log.head < log.head;
     while (this.reloads === reloads && isBehind()) {
       parts.streams.checkOpen();
+      this.checkReceiving();
       await this.nextAdvance();
     }
   }

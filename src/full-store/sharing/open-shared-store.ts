@@ -5,6 +5,7 @@ import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
 import type { SharedLogPlan, Writers } from '../../log/blocks/shared-log.js';
+import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/promises.js';
 import { settlesWithin } from '../../platform/settles-within.js';
@@ -70,6 +71,7 @@ export async function openSharedStore(
         appendedLog.revertFrom(batches[0]!.offset);
         revertPending(parts, batches);
       },
+      readAgain: (cause) => log.markOutdated(new MemoirError('LineageChanged', 'the log may have changed', { cause })),
       isSeparate: (offset) => appendedLog.isErasure(offset),
       lastFailure: () => log.lastFailure,
       timeoutMs: plan.timeoutMs,
@@ -87,7 +89,7 @@ export async function openSharedStore(
     const { onError } = settings;
     const prepare = async (): Promise<void> => shared.prepare();
     const election = new WriterElection({ log, plan, prepare, onError });
-    const shared = new SharedWriter({ parts, queue, writer, log, election, turns, schedule });
+    const shared = new SharedWriter({ parts, queue, writer, log, election, turns, schedule, plan });
     archive.whenStable = () => shared.whenStable();
     parts.projectionGuard.activate();
     keeper = keepProjections({ parts, log, writer: shared, election, plan });

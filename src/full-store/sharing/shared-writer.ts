@@ -3,6 +3,7 @@ import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/serial-queue.js';
+import { settlesWithin } from '../../platform/settles-within.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
@@ -210,9 +211,12 @@ export class SharedWriter implements FullWriter {
   }
 
   async #close(): Promise<void> {
-    const { election, writer, log } = this.#parts;
-    while (this.#calls.size > 0) await Promise.allSettled(this.#calls);
+    const { parts, election, writer, log, plan } = this.#parts;
+    parts.consumers.stopBlocking();
+    // A restore repeats its append for as long as the database does not answer.
+    if (this.#calls.size > 0) await settlesWithin(plan.timeoutMs, this.#whenCallsEnded());
     log.stopRepeating();
+    await this.#whenCallsEnded();
     await election.close();
     this.#receiver.stop();
     try {
@@ -222,6 +226,10 @@ export class SharedWriter implements FullWriter {
       // Calls that wait find out that the store is closed.
       this.#receiver.advanced();
     }
+  }
+
+  async #whenCallsEnded(): Promise<void> {
+    while (this.#calls.size > 0) await Promise.allSettled(this.#calls);
   }
 
   /** Runs a transaction again until no other process was first. @throws `LogRefused` if another process writes alone */

@@ -70,6 +70,8 @@ export class CommitQueue implements Committer {
   readonly counts = new CommitCounts();
   /** Called after each durable group. */
   onAppended: (batches: number, bytes: number) => void = () => {};
+  /** Called when a conflict has suspended the queue. Nothing is appended until `resume` is called. */
+  onConflict: () => void = () => {};
   #writing = false;
   /** False if batches were waiting when the last append ended. */
   #isAlone = true;
@@ -181,7 +183,10 @@ export class CommitQueue implements Committer {
       this.#working = working.catch(() => undefined);
       await working;
     } catch (error) {
-      if (error instanceof MemoirError && error.code === 'OutcomeUnknown') this.#fail([], error);
+      if (error instanceof MemoirError && error.code === 'OutcomeUnknown') {
+        this.#parts.sharing?.readAgain(error);
+        this.#fail([], error);
+      }
       throw error;
     } finally {
       this.#exclusive = undefined;
@@ -376,8 +381,9 @@ export class CommitQueue implements Committer {
     if (this.#parts.sharing === undefined) {
       this.#failure = failure;
     } else {
-      // Appends would fail until the entries of the other processes have been applied.
-      this.#isSuspended ||= failure.code !== 'LogRefused';
+      // Only a conflict shows that a block will arrive. After other failures, the next append finds out.
+      if (hasMoved && !this.#isSuspended) this.onConflict();
+      this.#isSuspended ||= hasMoved;
       this.#revertFrom(0);
     }
     this.#exclusive?.cancel(hasMoved ? failure : abortedError(failure));

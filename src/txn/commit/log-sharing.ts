@@ -6,6 +6,8 @@ export interface LogSharing {
   readonly turn: () => Promise<void>;
   /** Reverts batches that will not be in the log, oldest first. */
   readonly revert: (batches: readonly AnyBatch[]) => void;
+  /** Refuses appends until the log is read again, because it may no longer match the state in memory. */
+  readonly readAgain: (cause: Error) => void;
   /** Whether a batch is appended by itself: with others, only a part of the group might be stored. */
   readonly isSeparate: (offset: number) => boolean;
   /** Why the append in progress has not ended, if that is known. */
