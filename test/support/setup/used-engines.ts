@@ -5,10 +5,14 @@ const ENGINES_MAX = 100;
 
 /** The engines that began a transaction since this set was last cleared. */
 export const used = new Set<Engine>();
+
+/** The engines of failed tests, which are no longer checked. */
+export const abandoned = new WeakSet<Engine>();
+
 const begin = Object.getOwnPropertyDescriptor(Engine.prototype, 'begin')!.value as (this: Engine) => void;
 
 Engine.prototype.begin = function (this: Engine): void {
-  used.add(this);
+  if (!abandoned.has(this)) used.add(this);
   if (used.size > ENGINES_MAX) used.delete(used.values().next().value!);
   begin.call(this);
 };
