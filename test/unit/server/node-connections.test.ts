@@ -44,7 +44,7 @@ async function http2Of(listener: RequestListener) {
     const headers = { ':path': `/${path}`, ':method': method, 'content-type': 'application/json', ...ADA };
     return session.request(headers).on('error', () => {});
   };
-  return { server, request };
+  return { server, session, request };
 }
 
 describe('node:http', () => {
@@ -181,12 +181,16 @@ describe('node:http2', () => {
 
   it('closes while a client retries, and lets it read a finished answer', async () => {
     const { handler } = servedAnswers();
-    const { server, request } = await http2Of(nodeHandler(handler));
+    const { server, session, request } = await http2Of(nodeHandler(handler));
     const long = request('long/4');
     await once(long, 'response');
     handler.close();
-    const closed = once(server.close(), 'close');
+    // From Node 24 on, `server.close()` returns nothing, and sends GOAWAY itself, so that a later retry would not reach
+    // the handler (https://github.com/nodejs/node/pull/57586).
+    const toldToLeave = once(session, 'goaway');
     expect((await once(request('stream/0').resume(), 'response'))[0][':status']).toBe(503);
+    expect((await toldToLeave)[0]).toBe(constants.NGHTTP2_NO_ERROR);
+    const closed = new Promise((resolve) => void server.close(resolve));
     expect((await long.toArray()).join('')).toHaveLength(4 * CHUNK.length);
     await closed;
   });
