@@ -161,7 +161,8 @@ describe('a store on a shared log', () => {
       },
     });
     const log = sharedLog(() => Promise.resolve(unreliable), many);
-    const two = closing(await openStore({ tables: { accounts }, log, stateHash: true }));
+    const onError = vi.fn();
+    const two = closing(await openStore({ tables: { accounts }, log, stateHash: true, onError }));
     await one.transact((tx) => tx.accounts.insert({ id: 'a', balance: 1 }));
     const snapshot = await one.snapshot().toBytes();
     await one.transact((tx) => tx.accounts.insert({ id: 'b', balance: 2 }));
@@ -175,6 +176,7 @@ describe('a store on a shared log', () => {
       ['c', 1],
     ]);
     expect([...two.now().accounts.scan()]).toEqual([...one.now().accounts.scan()]);
+    expect(onError.mock.calls).toEqual([[expect.objectContaining({ code: 'LogRefused', message: 'no answer' })]]);
     two.check();
   });
 
