@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { machine, put } from '../../support/state-machines/row-machine.js';
 import { taskMachine } from '../../support/state-machines/task-machine.js';
@@ -32,7 +32,8 @@ describe('an encoded command', () => {
 
 describe('a time that a Date cannot represent', () => {
   it('is rejected by encode, and makes an entry invalid', () => {
-    const fsm = machine({ onInvalid: 'skip' });
+    const onError = vi.fn();
+    const fsm = machine({ onInvalid: 'skip', onError });
     for (const at of [8.64e15 + 1, -8.64e15 - 1, Number.MAX_SAFE_INTEGER, Number.NaN, 0.5])
       expect(() => fsm.encode('put', { id: 'a', n: 1 }, { at })).toThrow(withCode('OptionInvalid'));
     const data = fsm.encode('put', { id: 'a', n: 1 }, { at: 0 });
@@ -42,5 +43,8 @@ describe('a time that a Date cannot represent', () => {
     expect(fsm.store.batch(2).at).toBe(2);
     fsm.apply({ index: 3, term: 1, data: fsm.encode('put', { id: 'a', n: 1 }, { at: 8.64e15 }) });
     expect(new Date(fsm.store.batch(3).at).getTime()).toBe(8.64e15);
+    expect(onError.mock.calls).toEqual([
+      [expect.objectContaining({ code: 'OptionInvalid', path: 'clock', offset: 3 })],
+    ]);
   });
 });
