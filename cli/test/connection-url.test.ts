@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
-import { publicUrl } from '../src/postgres/connection-url.js';
+import { publicUrl, resemblesAddress, withoutPasswords } from '../src/postgres/connection-url.js';
 import { memoir, scratch } from './support/memoir.js';
 import { writeTasks } from './support/task-store.js';
 
@@ -48,6 +48,14 @@ it.each([
     expect(out + err).not.toContain('secret');
   }
 });
+
+it.each(['C:\\app\\@shop\\data', 'c:/app/@shop/data', 'C://app/data'])(
+  'takes %s for a path, and names it in full',
+  (path) => {
+    expect(resemblesAddress(path)).toBe(false);
+    expect(withoutPasswords(`${path} does not exist`, ['info', path])).toBe(`${path} does not exist`);
+  },
+);
 
 it('refuses --log for a folder', async () => {
   expect((await memoir('info', scratch(), '--log', 'orders')).err).toContain('--log needs a URL');

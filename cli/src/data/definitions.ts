@@ -78,7 +78,7 @@ export async function loadDefinitions(path: string): Promise<Program> {
     const message = messageOf(error);
     // Node before 22.18 needs a loader for TypeScript.
     const isSource = (error as NodeJS.ErrnoException).code === 'ERR_UNKNOWN_FILE_EXTENSION';
-    const advice = isSource ? ". Give the compiled file, or set NODE_OPTIONS='--import tsx'" : '';
+    const advice = isSource ? '. Give the compiled file, or set NODE_OPTIONS to "--import tsx"' : '';
     throw new Failure(EXIT.usage, `cannot load ${path}: ${message}${advice}`);
   });
   const exported = { ...(module['default'] as object | undefined), ...module } as Readonly<Record<string, unknown>>;

@@ -6,7 +6,8 @@ export function isPostgresUrl(text: string): boolean {
 
 /** True for any URL, for `user:password@host`, and for libpq's `host=… password=…`. A drive such as `C:` is none. */
 export function resemblesAddress(text: string): boolean {
-  return text.includes('://') || /^[^/\\]{2,}:.*@/s.test(text) || /(?:^|[\s?&])password\s*=/i.test(text);
+  const isUrl = text.replace(/^[a-z]:/i, '').includes('://');
+  return isUrl || /^[^/\\]{2,}:.*@/s.test(text) || /(?:^|[\s?&])password\s*=/i.test(text);
 }
 
 /** The URL without its password and parameters. Fails unless it is certain where the password ends. */
@@ -28,7 +29,7 @@ export function publicUrl(url: string): string {
 /** Where an argument can have a password: what comes before it, the password, and what ends it. */
 const PASSWORDS = [
   /^\s*\S*?:\/+[^:]*(:)(.+)(@)/s,
-  /^[^:/\s]+(:)(?!\/)(.+)(@)/s,
+  /^(?![a-z]:\\)[^:/\s]+(:)(?!\/)(.+)(@)/is, // not a path such as C:\app\@types
   /^(?:\s*\S*?|[\w-]+=.*?)(password=)(.+)/is,
 ];
 

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 
@@ -8,16 +8,23 @@ import { Folder } from '../data/folder.js';
 import { EXIT, Failure } from '../failure.js';
 import type { StoreSet } from './store-set.js';
 
-/** Whether `fileLogs` keeps stores here: see "Many stores" in docs/format.md. The slash asks for a folder. */
+/** Whether `fileLogs` keeps stores here: see "Many stores" in docs/format.md. */
 export function isRoot(dir: string): boolean {
-  return ['stores/', 'lock/'].every((part) => existsSync(join(dir, part)));
+  return ['stores', 'lock'].map((part) => join(dir, part)).every(isFolder);
+}
+
+function isFolder(path: string): boolean {
+  return existsSync(path) && statSync(path).isDirectory();
 }
 
 /** The store whose own folder this is, if any. */
 export function storeAt(dir: string): { readonly root: string; readonly name: string } | undefined {
   const path = resolve(dir);
-  const root = dirname(dirname(path));
-  if (basename(dirname(path)) !== 'stores' || !isRoot(root)) return undefined;
+  const parent = dirname(path);
+  const root = dirname(parent);
+  if (!isRoot(root) || !isFolder(parent)) return undefined;
+  // Windows and macOS also find the folder as `Stores`.
+  if (realpathSync.native(parent) !== realpathSync.native(join(root, 'stores'))) return undefined;
   return { root, name: fromFileName(basename(path)) ?? basename(path) };
 }
 
