@@ -7,9 +7,9 @@ import type { Terminal } from './output/terminal.js';
 
 const interrupted = new AbortController();
 let listens = false;
-// A reader such as `head` ends before the output does.
+// A reader such as `head` ends before the output does. On Windows, older versions of libuv report that as EOF.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  if (error.code === 'EPIPE') process.exit();
+  if (error.code === 'EPIPE' || error.code === 'EOF') process.exit();
   process.stderr.write(`memoir: cannot write the output: ${error.message}\n`);
   process.exit(EXIT.failed);
 });

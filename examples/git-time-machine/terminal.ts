@@ -18,7 +18,8 @@ export function say(text: string): void {
 /** Exits if stdout cannot be written, without an error if its reader has ended, as in `… | head`. */
 export function endWithOutput(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') process.exit(0);
+    // On Windows, older versions of libuv report a closed pipe as EOF.
+    if (error.code === 'EPIPE' || error.code === 'EOF') process.exit(0);
     say(`cannot write to stdout: ${error.message}`);
     process.exit(1);
   });
