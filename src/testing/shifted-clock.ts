@@ -94,9 +94,12 @@ const SECOND_NS = 1_000_000_000n;
 function timeZone(): Undo {
   const { env } = (globalThis as { process?: { env: Record<string, string | undefined> } }).process ?? { env: {} };
   const zone = env['TZ'];
+  const { timeZone: inEffect } = new Intl.DateTimeFormat().resolvedOptions();
   // A zone on the other side of Greenwich, whose offset is not a whole number of hours.
   env['TZ'] = new Date(0).getTimezoneOffset() < 0 ? 'Pacific/Marquesas' : 'Asia/Kathmandu';
   return () => {
+    // On Windows, Node keeps the last zone when `TZ` is deleted: see its node_env_var.cc.
+    env['TZ'] = inEffect;
     if (zone === undefined) delete env['TZ'];
     else env['TZ'] = zone;
   };
