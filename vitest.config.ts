@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 
 import { playwright } from '@vitest/browser-playwright';
 import { defineConfig, type TestProjectConfiguration } from 'vitest/config';
@@ -85,8 +85,9 @@ const slow = [
 /** The tests in a folder that reach no `node:` module, not even through what they import: they run anywhere. */
 function portable(folder: string): string[] {
   if (!existsSync(join(root, folder))) return [];
+  // The results are used as globs, in which a backslash is an escape.
   return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
-    .map((name) => join(folder, name))
+    .map((name) => `${folder}/${name.replaceAll(sep, '/')}`)
     .filter((file) => file.endsWith('.test.ts') && !reachesNode(join(root, file), new Set()));
 }
 

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
+import { pathToFileURL } from 'node:url';
 
 import { describe, expect, it } from 'vitest';
 
@@ -29,7 +30,7 @@ describe('the public API', () => {
   });
 
   it.each(entries)('has the same values at run time as in the source of $path', async ({ path, exports }) => {
-    const module = (await import(join(root, path))) as Record<string, unknown>;
+    const module = (await import(pathToFileURL(join(root, path)).href)) as Record<string, unknown>;
     const values = exports.filter(({ kind }) => kind === 'value').map(({ name }) => name);
     expect(Object.keys(module).toSorted()).toEqual(values.toSorted());
   });

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, posix } from 'node:path';
 
@@ -13,7 +13,8 @@ const OUTER = ['commands', 'control', 'fp', 'fsm', 'inspector', 'metrics', 'mirr
 
 /** The problems that oxlint finds in files with the rules of this repository: `path: rule`. */
 function lint(files: Readonly<Record<string, string>>): string[] {
-  const folder = mkdtempSync(join(tmpdir(), 'memoir-imports-'));
+  // To find cycles, each file needs one path. On Windows, that of the temporary folder can be a short form.
+  const folder = realpathSync.native(mkdtempSync(join(tmpdir(), 'memoir-imports-')));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const config = readFileSync(join(root, '.oxlintrc.json'), 'utf8');
   writeFileSync(join(folder, '.oxlintrc.json'), config.replace('"typeAware": true', '"typeAware": false'));

@@ -22,9 +22,11 @@ describe('memoir info', () => {
 
   it('is quick on a folder of any size', async () => {
     const dir = golden('release-8270c26/avro/segments');
-    // The first of two log files; the rest of it takes no space on the disk.
-    truncateSync(join(dir, 'log-0000000000000004.avro'), 10 * 2 ** 30);
-    expect((await memoir('info', dir)).out).toContain('size     10.0 GiB');
+    // The first of two log files. Its new part takes no space on the disk, except on Windows, where a file is sparse
+    // only after FSCTL_SET_SPARSE.
+    const gib = process.platform === 'win32' ? 1 : 10;
+    truncateSync(join(dir, 'log-0000000000000004.avro'), gib * 2 ** 30);
+    expect((await memoir('info', dir)).out).toContain(`size     ${gib}.0 GiB`);
   });
 
   it('says in one sentence what is wrong with a folder', async () => {

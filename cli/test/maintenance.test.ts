@@ -138,7 +138,11 @@ it.each(['backup', 'restore'])('leaves nothing behind when a %s is interrupted',
   const dir = await tasks();
   const to = scratch();
   const ended = await memoirIn({ signal: AbortSignal.abort() }, command, dir, join(to, 'copy'));
-  expect(ended).toEqual({ code: 130, out: '', err: `memoir: interrupted: nothing was copied to ${to}/copy\n` });
+  expect(ended).toEqual({
+    code: 130,
+    out: '',
+    err: `memoir: interrupted: nothing was copied to ${join(to, 'copy')}\n`,
+  });
   expect(readdirSync(to)).toEqual([]);
 });
 

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { dirname, join, normalize } from 'node:path';
+import { join, posix } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
 
@@ -30,7 +30,7 @@ describe.each(documents.map((one) => [one.path, one.text] as const))('%s', (path
     const broken = [...prose.matchAll(/\]\(([^)\s]+)\)/g)].flatMap(([, target]) => {
       if (/^https?:/.test(target!)) return [];
       const [file = '', anchor] = target!.split('#');
-      const to = file === '' ? path : normalize(join(dirname(path), file));
+      const to = file === '' ? path : posix.join(posix.dirname(path), file);
       const linked = documents.find((one) => one.path === to);
       if (anchor === undefined) return existsSync(join(root, to)) ? [] : [target];
       return linked !== undefined && anchorsOf(linked.text).includes(anchor) ? [] : [target];

@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module';
+import { join } from 'node:path';
 
 import * as t from 'io-ts';
 import * as rxjs from 'rxjs';
@@ -17,7 +18,7 @@ function open() {
 
 /** A second copy of RxJS, as npm installs it if two packages need different versions. */
 const require = createRequire(import.meta.url);
-const other = require(require.resolve('rxjs').replace('cjs/index.js', 'bundles/rxjs.umd.js')) as typeof rxjs;
+const other = require(join(require.resolve('rxjs'), '../../bundles/rxjs.umd.js')) as typeof rxjs;
 
 describe.each([
   ['the same copy of RxJS', rxjs],
