@@ -2,7 +2,7 @@ import type { Entry } from '../entries/fsm.js';
 
 /**
  * Tells `fsmContract` where to import the function that creates the machine, to replay logs in a process with a
- * different time, time zone and locale.
+ * different time, time zone and locale. On Windows, the locale stays the same.
  */
 export interface OtherProcess {
   /** The module that exports the function, as an absolute path or a `file:` URL. */
@@ -36,7 +36,10 @@ const SCRIPT = `
 
 /** The neighboring module, with the same extension as this one: `.ts` or `.js`. */
 const SHIFTED_CLOCK = import.meta.url.replace('other-process', 'shifted-clock');
-/** Turkish formats numbers, sorts letters and lower-cases "I" differently from most languages. */
+/**
+ * Turkish formats numbers, sorts letters and lower-cases "I" differently from most languages. On Windows, ICU takes the
+ * locale from the user's settings, and ignores `LC_ALL`.
+ */
 const LANGUAGE = 'tr_TR.UTF-8';
 
 /** Applies entries in a new process, and returns the results. @throws (rejects) if the process fails */

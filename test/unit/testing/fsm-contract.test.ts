@@ -136,7 +136,9 @@ describe('the contract fails if', () => {
 
   // One file, which each of the processes loads much faster than the sources.
   let clockReaders: Promise<string> | undefined;
-  it.each(Object.entries(clockReadingMachines))(
+  // On Windows, a process cannot be given another locale.
+  const isDetectable = (name: string) => name !== 'byLanguage' || process.platform !== 'win32';
+  it.each(Object.entries(clockReadingMachines).filter(([name]) => isDetectable(name)))(
     'the module kept a reference to a clock when it was loaded: %s',
     async (name, createMachine) => {
       const module = await (clockReaders ??= bundleScript(
