@@ -43,7 +43,8 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
 
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'memoir-docs-'));
-    symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
+    // On Windows, a junction needs no privilege, unlike a symbolic link. Other systems ignore the type.
+    symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
     writeFileSync(join(folder, 'package.json'), '{"private":true,"type":"module"}');
     const paths = Object.fromEntries(
       Object.entries(compilerOptions.paths).map(([name, to]) => [name, to.map((path) => join(root, path))]),

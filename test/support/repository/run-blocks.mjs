@@ -1,6 +1,7 @@
 // Runs instrumented blocks one after the other, and writes their output to a file. Arguments: the output file, then the
 // files to run. After each block, it waits 5 ms for pending work.
 import { writeFileSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
 import { format } from 'node:util';
 
 const [results, ...files] = process.argv.slice(2);
@@ -17,7 +18,7 @@ globalThis.docs = reports.map(({ lines, claims }) => {
 });
 for (const [i, file] of files.entries()) {
   try {
-    await import(file);
+    await import(pathToFileURL(file).href);
     await new Promise((resolve) => setTimeout(resolve, 5));
   } catch (error) {
     reports[i].error = String(error?.stack ?? error);
