@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, posix } from 'node:path';
+import { dirname, join, posix, sep } from 'node:path';
 
 import { expect, it, onTestFinished } from 'vitest';
 
@@ -25,7 +25,7 @@ function lint(files: Readonly<Record<string, string>>): string[] {
   const args = [join(root, 'node_modules/oxlint/bin/oxlint'), '--format', 'unix'];
   const { stdout } = spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8' });
   return [...stdout.matchAll(/^(\S+?):\d+:\d+: .*\((\S+)\)\]$/gm)]
-    .map((found) => `${found[1]}: ${found[2]}`)
+    .map((found) => `${found[1]!.replaceAll(sep, '/')}: ${found[2]}`)
     .toSorted();
 }
 
