@@ -1,13 +1,15 @@
 import type { Disk } from '../../../src/entries/log-file.js';
-import { nodeDisk } from '../../../src/log/file/host/node-disk.js';
+import { systemDisk } from '../../../src/log/file/host/node-host.js';
+
+const disk = systemDisk();
 
 const start = Date.now();
 
 /** A disk whose clock runs a minute per millisecond, so that files which are no longer needed are removed at once. */
 export const fastDisk: Disk = {
-  ...nodeDisk,
+  ...disk,
   async identity(path) {
-    const file = await nodeDisk.identity!(path);
+    const file = await disk.identity!(path);
     return { ...file, changedAt: start + (file.changedAt - start) * 60_000 };
   },
 };
