@@ -260,9 +260,14 @@ export class BlockLog extends BlockReader implements ByteLog {
         this.newest = newest;
       }
     }
-    await this.#store.truncate(this.newest!.index);
-    await this.shelf.deleteOthers();
-    await this.findFloor();
+    try {
+      await this.#store.truncate(this.newest!.index);
+      await this.shelf.deleteOthers();
+      await this.findFloor();
+    } catch (cause) {
+      // With any other code, the caller would go on with the state of the old log.
+      throw new MemoirError('OutcomeUnknown', 'the log was restored, but its old blocks may remain', { cause });
+    }
   }
 
   /**

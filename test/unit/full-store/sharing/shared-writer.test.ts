@@ -15,7 +15,9 @@ const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) 
 const errors: unknown[] = [];
 
 beforeEach(() => void vi.useFakeTimers());
-afterEach(() => {
+afterEach(async () => {
+  // Work that waits for an idle event loop has a timer without a delay, which keeps no process alive.
+  await vi.advanceTimersByTimeAsync(10);
   const timers = vi.getTimerCount();
   vi.useRealTimers();
   expect([errors.splice(0), timers]).toEqual([[], 0]);
@@ -100,6 +102,25 @@ describe('after an append with an unexpected error', () => {
     expect(idsIn(store)).toEqual(['a', 'c']);
     await store.close();
   });
+});
+
+it('follows a restore after which the old blocks could not be removed', async () => {
+  const medium = new BlockMedium();
+  const blocks = medium.open();
+  const store = await open(blocks);
+  await insert(store, 'a');
+  const snapshot = await store.snapshot().toBytes();
+  await insert(store, 'b');
+  vi.spyOn(blocks, 'truncate').mockRejectedValueOnce(new MemoirError('LogRefused', 'no answer'));
+  expect(await outcomeOf(store.restore(snapshot))).toBe('OutcomeUnknown');
+  expect(await outcomeOf(store.sync())).toBe('resolved');
+  await insert(store, 'c');
+  const other = await open(medium.open());
+  expect([idsIn(store), idsIn(other)]).toEqual([
+    ['a', 'c'],
+    ['a', 'c'],
+  ]);
+  await Promise.all([store.close(), other.close()]);
 });
 
 describe('if the block of a conflict does not arrive', () => {
