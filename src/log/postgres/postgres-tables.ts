@@ -81,7 +81,8 @@ export async function defaultSchema(client: PostgresClient): Promise<string> {
 /** What a commit means under the settings of the session, by the section "Write Ahead Log" of the manual. */
 export async function readDurability(client: PostgresClient): Promise<LogCaps['durability']> {
   const [[fsync, commit, standbys]] = (await client.query(
-    `select current_setting('fsync'), current_setting('synchronous_commit'), current_setting('synchronous_standby_names')`,
+    `select current_setting('fsync'), current_setting('synchronous_commit'),
+      current_setting('synchronous_standby_names')`,
   )) as [[string, string, string]];
   if (commit === 'off') return 'memory';
   if (fsync === 'off') return 'os';

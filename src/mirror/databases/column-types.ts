@@ -57,7 +57,7 @@ function timestamp(date: Date): string | null {
   return `${digits}${afterYear}${year > 0 ? '' : ' BC'}`;
 }
 
-/** ISO 8601 gives a sign to the years outside 0 to 9999, whose texts then sort wrongly. They get a sort key in front. */
+/** ISO 8601 gives a sign to the years outside 0 to 9999, which then sort wrongly. They get a sort key in front. */
 function sortableDate(date: Date): string | null {
   const year = date.getUTCFullYear();
   if (year > 9999) return `~ ${date.toJSON()}`;

@@ -34,8 +34,8 @@ export function folderFlags(): string {
 }
 
 /**
- * NTFS syncs a folder: see "Server Requests Flushing Cached Data" in Microsoft's [MS-FSA]. Other file systems of Windows
- * refuse that by various codes, and so does a parent folder that the process may not change.
+ * NTFS syncs a folder: see "Server Requests Flushing Cached Data" in Microsoft's [MS-FSA]. Other file systems of
+ * Windows refuse that by various codes, and so does a parent folder that the process may not change.
  */
 export function isFolderSyncRefused(error: unknown): boolean {
   return process.platform === 'win32' && !hasCode(error, 'EIO', 'ENOSPC');

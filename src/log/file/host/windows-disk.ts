@@ -5,8 +5,8 @@
 //   `<name>.replaced`. Until the new file has the name, readers find the old one there, and after a crash, the next
 //   writer moves it back.
 // - A rename cannot replace a folder, not even an empty one.
-// - A removed file keeps its name until it is closed, unless libuv is 1.49 or later and the file system is NTFS. A writer
-//   that was taken over would still find its lock. So a file gets a temporary name before it is removed.
+// - A removed file keeps its name until it is closed, unless libuv is 1.49 or later and the file system is NTFS. A
+//   writer that was taken over would still find its lock. So a file gets a temporary name before it is removed.
 // - Virus scanners and backup programs open files in a way that refuses other calls. Such calls are repeated.
 // - Only a file that is open for writing can be synced.
 

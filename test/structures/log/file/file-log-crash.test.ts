@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import { FileLogSimulation, type Action, type SimulationOptions } from '../../../support/logs/file-log-simulation.js';
-import { SECTOR, SimulatedDisk, withReader, type DiskFault } from '../../../support/logs/simulated-disk.js';
+import { SimulatedDisk, withReader, type DiskFault } from '../../../support/logs/simulated-disk.js';
+import { SECTOR } from '../../../support/logs/simulated-inode.js';
 
 // Runs fixed scripts with a crash or another fault at every call of the disk. `FileLogSimulation` checks the log after
 // each of them.

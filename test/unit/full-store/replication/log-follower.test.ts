@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { createStore, openStore, table } from '../../../../src/entries/index.js';
 import type { FollowingStore, LogPlan, MemoirError } from '../../../../src/entries/index.js';
 import type { Disk } from '../../../../src/entries/log-file.js';
-import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
+import { systemDisk } from '../../../../src/log/file/host/node-host.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
@@ -211,14 +211,14 @@ describe('a read-only store', () => {
     await writer.close();
     const opened: string[] = [];
     const disk: Disk = {
-      ...nodeDisk,
+      ...systemDisk(),
       open: (path, how) => {
         const segments = readdirSync(dir).filter((name) => name.startsWith('log-'));
         // The segments are scanned in order, and then their batches are read.
         const isRead = path.endsWith(segments[0]!) && opened.slice(-2).join() === segments.slice(-2).join();
         if (isRead) rmSync(path);
         if (path.includes('/log-')) opened.push(path.slice(dir.length + 1));
-        return nodeDisk.open(path, how);
+        return systemDisk().open(path, how);
       },
     };
     const log = planOf({ host: { disk } });
@@ -234,9 +234,9 @@ describe('a read-only store', () => {
     await writer.close();
     let attempts = 0;
     const disk: Disk = {
-      ...nodeDisk,
+      ...systemDisk(),
       async list(path) {
-        const names = await nodeDisk.list(path);
+        const names = await systemDisk().list(path);
         const second = names.filter((name) => name.startsWith('log-')).toSorted()[1];
         return attempts++ < 3 ? names.filter((name) => name !== second) : names;
       },

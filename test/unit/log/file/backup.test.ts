@@ -20,7 +20,7 @@ import { fileLog, type FileLogOptions } from 'memoir/log/file';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import type { Disk, FileIdentity } from '../../../../src/log/file/host/disk.js';
-import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
+import { systemDisk } from '../../../../src/log/file/host/node-host.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 
 const tables = { tasks: table(t.strict({ id: t.Int, text: t.string }), { primaryKey: 'id' }) };
@@ -83,12 +83,12 @@ describe('backup', () => {
     await store.close();
     const dir = join(root, 'data');
     const disk: Disk = {
-      ...nodeDisk,
+      ...systemDisk(),
       open: (path, how) => {
         const segments = readdirSync(dir).filter((name) => name.startsWith('log-'));
         if (path.startsWith(join(dir, 'log-')))
           for (const name of segments.slice(0, Math.min(2, segments.length - 5))) unlinkSync(join(dir, name));
-        return nodeDisk.open(path, how);
+        return systemDisk().open(path, how);
       },
     };
     const { floor, head, isWhole } = await fileLog({ dir, host: { disk } }).backup(join(root, 'backup'));
@@ -111,9 +111,9 @@ describe('backup', () => {
     const dir = join(root, 'data');
     let isRestored = false;
     const disk: Disk = {
-      ...nodeDisk,
+      ...systemDisk(),
       async open(path, how) {
-        const file = await nodeDisk.open(path, how);
+        const file = await systemDisk().open(path, how);
         if (isRestored || !path.startsWith(join(dir, 'snapshot-'))) return file;
         isRestored = true;
         await store.restore(await other.snapshot().toBytes());
@@ -144,10 +144,10 @@ describe('a copy of a folder', () => {
 
   function hostWith(change: (file: FileIdentity) => Partial<FileIdentity>) {
     const identity = async (path: string) => {
-      const file = await nodeDisk.identity!(path);
+      const file = await systemDisk().identity!(path);
       return { ...file, ...change(file) };
     };
-    return { disk: { ...nodeDisk, identity } };
+    return { disk: { ...systemDisk(), identity } };
   }
 
   it.each([

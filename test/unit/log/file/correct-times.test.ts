@@ -8,7 +8,7 @@ import { avro } from 'memoir/avro';
 import { fileLog } from 'memoir/log/file';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
+import { systemDisk } from '../../../../src/log/file/host/node-host.js';
 import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
 
 const tables = { items: table(t.strict({ id: t.Int, text: t.string }), { primaryKey: 'id' }) };
@@ -92,11 +92,11 @@ describe('a repair with the option latest', () => {
     let isDead = false;
     const rename = async (from: string, to: string) => {
       if (isDead) throw new Error('the process has died');
-      await nodeDisk.rename(from, to);
+      await systemDisk().rename(from, to);
       isDead = /replace-[0-9a-f]{32}$/.test(to);
     };
     const latest = new Date(1000);
-    const dying = fileLog({ dir, host: { disk: { ...nodeDisk, rename } } });
+    const dying = fileLog({ dir, host: { disk: { ...systemDisk(), rename } } });
     await expect(dying.repair({ latest })).rejects.toThrow('the process has died');
     const formats = readdirSync(dir).flatMap((name) => {
       // The number has a length before it.

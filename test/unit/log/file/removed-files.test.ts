@@ -1,13 +1,13 @@
-import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, unlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, normalize } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
-import { fileLog } from 'memoir/log/file';
+import { fileLog, type Disk } from 'memoir/log/file';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import type { ByteLog } from '../../../../src/log/byte-log.js';
-import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
+import { systemDisk } from '../../../../src/log/file/host/node-host.js';
 import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
 
 let dir: string;
@@ -36,7 +36,7 @@ async function opened(host = {}) {
 describe('a log whose files are changed by others while it is open', () => {
   it('acknowledges nothing that goes into a removed file, and is damaged when it is opened again', async () => {
     const { log, told } = await opened();
-    unlinkSync(newest('log-'));
+    await systemDisk().remove(newest('log-'));
     await expect(append(log)).rejects.toMatchObject({ code: 'OutcomeUnknown' });
     expect(await told).toMatchObject({ code: 'LogRefused', message: expect.stringContaining('removed') as string });
     await expect(append(log)).rejects.toMatchObject({ code: 'LogRefused' });
@@ -49,7 +49,7 @@ describe('a log whose files are changed by others while it is open', () => {
     const backup = readFileSync(newest('log-'));
     await append(log);
     writeFileSync(join(dir, 'new'), backup);
-    renameSync(join(dir, 'new'), newest('log-'));
+    await systemDisk().rename(join(dir, 'new'), newest('log-'));
     await setTimeout(20);
     await expect(append(log)).rejects.toThrow('replaced');
     await log.close();
@@ -60,8 +60,8 @@ describe('a log whose files are changed by others while it is open', () => {
 
   it('goes on where files get another inode now and then', async () => {
     let calls = 0;
-    const identity = async (path: string) => ({ ...(await nodeDisk.identity!(path)), inode: String(calls++) });
-    const { log } = await opened({ disk: { ...nodeDisk, identity } });
+    const identity = async (path: string) => ({ ...(await systemDisk().identity!(path)), inode: String(calls++) });
+    const { log } = await opened({ disk: { ...systemDisk(), identity } });
     await append(log);
     expect(log.head).toBe(4);
     await log.close();
@@ -89,12 +89,12 @@ describe('a log whose files are changed by others while it is open', () => {
     const snapshot = join(dir, 'snapshot-0000000000000002.avro');
     writeFileSync(snapshot, '');
     const old = ['0000000000000001', '0000000000000002'].map((offset) => newest(`log-${offset}`));
-    const open: typeof nodeDisk.open = (path, how) => {
-      const removed = path === old[1] ? old : path === snapshot ? [snapshot] : [];
-      removed.forEach((file) => unlinkSync(file));
-      return nodeDisk.open(path, how);
+    const open: Disk['open'] = async (path, how) => {
+      const removed = normalize(path) === old[1] ? old : normalize(path) === snapshot ? [snapshot] : [];
+      for (const file of removed) await systemDisk().remove(file);
+      return systemDisk().open(path, how);
     };
-    const report = await fileLog({ dir, host: { disk: { ...nodeDisk, open } } }).verify();
+    const report = await fileLog({ dir, host: { disk: { ...systemDisk(), open } } }).verify();
     expect(report).toMatchObject({ isWhole: true, floor: 3, head: 4, files: [{ offset: 3 }, { offset: 4 }] });
     await log.close();
   });

@@ -17,7 +17,7 @@ import { fileLog, type Disk, type Owner } from 'memoir/log/file';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import type { ByteLog } from '../../../../src/log/byte-log.js';
-import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
+import { systemDisk } from '../../../../src/log/file/host/node-host.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { collect } from '../../../support/async/async-iterables.js';
 import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
@@ -52,9 +52,9 @@ function gatedDisk() {
   let gate = Promise.resolve();
   let arrived: () => void = () => undefined;
   const disk: Disk = {
-    ...nodeDisk,
+    ...systemDisk(),
     open: async (path, how) => {
-      const file = await nodeDisk.open(path, how);
+      const file = await systemDisk().open(path, how);
       const write = async (bytes: Uint8Array, at: number) => {
         arrived();
         if (/log-\d+\.avro$/.test(path)) await gate;
@@ -144,7 +144,7 @@ describe('the lock of a log', () => {
     let sending: Uint8Array | undefined;
     let sent = 0;
     const open: Disk['open'] = async (path, how) => {
-      const file = await nodeDisk.open(path, how);
+      const file = await systemDisk().open(path, how);
       const write = async (bytes: Uint8Array, at: number) => {
         if (!path.endsWith('lock-1')) return file.write(bytes, at);
         sending = bytes;
@@ -155,7 +155,7 @@ describe('the lock of a log', () => {
       };
       return { ...file, write };
     };
-    const log = await fileLog({ dir, host: { ...container('a'), every, disk: { ...nodeDisk, open } } }).open();
+    const log = await fileLog({ dir, host: { ...container('a'), every, disk: { ...systemDisk(), open } } }).open();
     const isBeingWritten = () => sending !== undefined && !readFileSync(join(dir, 'lock-1')).equals(sending);
     const lost = vi.fn();
     log.onFailure(lost);
@@ -189,14 +189,14 @@ describe('the lock of a log', () => {
   it('is kept when a heartbeat fails', async () => {
     let beats = NaN;
     const open: Disk['open'] = async (path, how) => {
-      const file = await nodeDisk.open(path, how);
+      const file = await systemDisk().open(path, how);
       const write = async (bytes: Uint8Array, at: number) => {
         if (path.endsWith('lock-1') && ++beats === 1) throw new Error('the disk is away');
         return file.write(bytes, at);
       };
       return { ...file, write };
     };
-    const log = await fileLog({ dir, host: { ...container('a'), disk: { ...nodeDisk, open } } }).open();
+    const log = await fileLog({ dir, host: { ...container('a'), disk: { ...systemDisk(), open } } }).open();
     beats = 0;
     await expect.poll(() => beats).toBeGreaterThan(3);
     await log.append(bodiesAfter(0, 1), schemaOf('a'));
@@ -223,7 +223,10 @@ describe('the lock of a log', () => {
     const { reached } = gate.shut();
     const late = paused.append(bodiesAfter(1, 1), schemaOf('a')).catch((error: unknown) => error);
     await reached;
-    const full = { ...nodeDisk, rename: () => Promise.reject(Object.assign(new Error('full'), { code: 'ENOSPC' })) };
+    const full = {
+      ...systemDisk(),
+      rename: () => Promise.reject(Object.assign(new Error('full'), { code: 'ENOSPC' })),
+    };
     await expect(fileLog({ dir, host: { ...container('b'), disk: full } }).open()).rejects.toMatchObject({
       code: 'LogRefused',
     });
@@ -240,11 +243,11 @@ describe('the lock of a log', () => {
   it('is taken although Windows refuses to remove a temporary file that another program reads', async () => {
     const refused: string[] = [];
     const remove = async (path: string) => {
-      if (!path.endsWith('.tmp') || refused.length > 0) return nodeDisk.remove(path);
+      if (!path.endsWith('.tmp') || refused.length > 0) return systemDisk().remove(path);
       refused.push(path);
       throw Object.assign(new Error('the file is busy'), { code: 'EBUSY' });
     };
-    const log = await fileLog({ dir, host: { disk: { ...nodeDisk, remove } } }).open();
+    const log = await fileLog({ dir, host: { disk: { ...systemDisk(), remove } } }).open();
     expect(refused).toHaveLength(1);
     await log.close();
     expect(readdirSync(dir)).toEqual(['clean', 'lock-1']);
@@ -280,7 +283,7 @@ describe('the lock of a log', () => {
 
   it('works on file systems without hard links', async () => {
     const link = (from: string, to: string) => copyFile(from, to, constants.COPYFILE_EXCL);
-    const host = { disk: { ...nodeDisk, link } };
+    const host = { disk: { ...systemDisk(), link } };
     const log = await fileLog({ dir, host }).open();
     await log.append(bodiesAfter(0, 3), schemaOf('a'));
     await expect(fileLog({ dir, host }).open()).rejects.toMatchObject({ code: 'LogLocked' });

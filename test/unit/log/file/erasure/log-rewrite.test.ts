@@ -18,7 +18,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import type { Disk } from '../../../../../src/log/file/host/disk.js';
-import { nodeDisk } from '../../../../../src/log/file/host/node-disk.js';
+import { systemDisk } from '../../../../../src/log/file/host/node-host.js';
 import type { ByteLog, LogEntry, LogChange } from '../../../../../src/log/byte-log.js';
 import { bodiesAfter, bodyOf, collect, schemaOf } from '../../../../support/logs/byte-log-contract.js';
 import { root } from '../../../../support/repository/repository.js';
@@ -151,7 +151,7 @@ describe('rewriting a log', () => {
     await log.close();
     mkdirSync(join(dir, `replace-${'0'.repeat(32)}.tmp`));
     const removeEmptyDir = () => Promise.reject(Object.assign(new Error('not empty'), { code: 'ENOTEMPTY' }));
-    const again = await fileLog({ dir, host: { disk: { ...nodeDisk, removeEmptyDir } } }).open();
+    const again = await fileLog({ dir, host: { disk: { ...systemDisk(), removeEmptyDir } } }).open();
     expect(again.head).toBe(3);
     await again.close();
   });
@@ -190,10 +190,10 @@ describe('the first erasure from a log of format 1', () => {
     let isDead = false;
     const rename = async (from: string, to: string) => {
       if (isDead) throw new Error('the process has died');
-      await nodeDisk.rename(from, to);
+      await systemDisk().rename(from, to);
       isDead = /replace-[0-9a-f]{32}$/.test(to);
     };
-    const log = await fileLog({ dir, isCopy: false, host: { disk: { ...nodeDisk, rename } } }).open();
+    const log = await fileLog({ dir, isCopy: false, host: { disk: { ...systemDisk(), rename } } }).open();
     const { head } = log;
     await expect(erase(log, [])).rejects.toMatchObject({ code: 'OutcomeUnknown' });
     const segments = filesIn(dir).filter((name) => name.startsWith('log-'));
@@ -252,10 +252,10 @@ describe('a follower of a log', () => {
     const [, second] = readdirSync(dir).filter((name) => name.startsWith('log-'));
     let erasures = 0;
     const disk: Disk = {
-      ...nodeDisk,
+      ...systemDisk(),
       async open(path, how) {
         if (path.endsWith(second!) && erasures++ < 2) await erase(log, [3, 40]);
-        return await nodeDisk.open(path, how);
+        return await systemDisk().open(path, how);
       },
     };
     const follower = await fileLog({ dir, host: { disk } }).follow();

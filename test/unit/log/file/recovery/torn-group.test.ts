@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { append, headWith, opened, OPTIONS, PATH } from '../../../../support/logs/open-segment.js';
-import { revertSectors, SECTOR } from '../../../../support/logs/simulated-disk.js';
+import { revertSectors, SECTOR } from '../../../../support/logs/simulated-inode.js';
 
 /** A log after single entries and groups, with the bytes of its file before and after its last append. */
 async function afterGroup(singles: number, size: number, groups = 0) {
