@@ -10,6 +10,6 @@ export function openNotes(dir, { takeOver = false, ...options } = {}) {
   return openStore({ tables, log, keep: { batches: 2 }, retain: 'all', ...options });
 }
 
-export async function addNote(store, id) {
+export function addNote(store, id) {
   return store.transact((tx) => void tx.notes.insert({ id, text: `text of ${id}.`.padEnd(2000) }));
 }

@@ -30,33 +30,43 @@ const ATTEMPTS = 100;
  */
 export async function acquireWriterLock(host: Host, dir: string, takesOver = false): Promise<WriterLock> {
   const token = host.token();
-  const temporary = `${dir}/lock-${token}${TEMPORARY_SUFFIX}`;
-  try {
-    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      const names = await host.disk.list(dir);
-      const highest = lockNumbersIn(names).at(-1) ?? 0;
-      // Writers leave their last lock file, so a log without one was copied in part, or somebody has removed it.
-      const isUnlocked = highest === 0 && [...segmentsIn(names), ...snapshotsIn(names)].length > 0;
-      const found = isUnlocked
-        ? { hasSilentWriter: true, isCopy: true }
-        : await inspectLock(host, lockPath(dir, highest), takesOver);
-      // Written again each time: the winner of the last attempt has removed temporary files.
-      const record: LockRecord = { ...host.me, token, beat: 0, found };
-      await writeLock(host, temporary, record);
-      const file = await createLock(host, dir, temporary, highest + 1);
-      if (file !== undefined) return await WriterLock.start(host, lockPath(dir, highest + 1), file, record);
-    }
-  } finally {
-    // The lock may be held already. What is left is removed when the log is next opened.
-    await removeIfExists(host.disk, temporary).catch(() => undefined);
+  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    const names = await host.disk.list(dir);
+    const highest = lockNumbersIn(names).at(-1) ?? 0;
+    // Writers leave their last lock file, so a log without one was copied in part, or somebody has removed it.
+    const isUnlocked = highest === 0 && [...segmentsIn(names), ...snapshotsIn(names)].length > 0;
+    const found = isUnlocked
+      ? { hasSilentWriter: true, isCopy: true }
+      : await inspectLock(host, lockPath(dir, highest), takesOver);
+    const record: LockRecord = { ...host.me, token, beat: 0, found };
+    const isCreated = await createLock(host.disk, dir, highest + 1, record);
+    const file = isCreated ? await openLock(host, dir, highest + 1) : undefined;
+    if (file !== undefined) return await WriterLock.start(host, lockPath(dir, highest + 1), file, record);
   }
   throw new MemoirError('LogLocked', `several processes are opening ${dir} for writing: try again later`, {
     file: dir,
   });
 }
 
-async function writeLock(host: Host, path: string, record: LockRecord): Promise<void> {
-  const file = await host.disk.open(path, 'create');
+/** Creates the complete lock file of a number. Returns false if another process was faster. */
+async function createLock(disk: Disk, dir: string, number: number, record: LockRecord): Promise<boolean> {
+  const temporary = `${dir}/lock-${record.token}${TEMPORARY_SUFFIX}`;
+  try {
+    await writeLock(disk, temporary, record);
+    await disk.link(temporary, lockPath(dir, number));
+    return true;
+  } catch (error) {
+    // The winner removes temporary files.
+    if (hasCode(error, 'EEXIST', 'ENOENT')) return false;
+    throw error;
+  } finally {
+    // Before the file is opened, since Windows may keep both names until it is closed. The next writer tries again.
+    await removeIfExists(disk, temporary).catch(() => undefined);
+  }
+}
+
+async function writeLock(disk: Disk, path: string, record: LockRecord): Promise<void> {
+  const file = await disk.open(path, 'create');
   try {
     await writeAll(file, encodeLockRecord(record), 0);
     await file.sync();
@@ -65,16 +75,10 @@ async function writeLock(host: Host, path: string, record: LockRecord): Promise<
   }
 }
 
-/** Creates the lock file of a number and opens it; undefined if another process was faster. */
-async function createLock(host: Host, dir: string, temporary: string, number: number): Promise<DiskFile | undefined> {
+/** Opens a new lock file, and removes the lower ones. Returns undefined if another process has a higher one. */
+async function openLock(host: Host, dir: string, number: number): Promise<DiskFile | undefined> {
   const { disk } = host;
   const path = lockPath(dir, number);
-  try {
-    await disk.link(temporary, path);
-  } catch (error) {
-    if (hasCode(error, 'EEXIST', 'ENOENT')) return undefined;
-    throw error;
-  }
   let file: DiskFile | undefined;
   try {
     file = await disk.open(path, 'change');
