@@ -1,5 +1,3 @@
-import { dirname } from 'node:path';
-
 import { MemoirError } from '../../../platform/errors.js';
 import { readRange, writeAll } from '../files/atomic-write.js';
 import { toMemoirError } from '../files/file-errors.js';
@@ -15,9 +13,10 @@ import { verifyFileLog, type LogReport } from '../repair/verify.js';
 import { missingFiles } from './backup-manifest.js';
 import { completeBackup, readCompletedBackup, type BackupRecord } from './backup-record.js';
 import { contentsFolder, contentsId, newestHeader } from './contents-id.js';
-import { checkEmpty, checkOutside, removeAll, removeCopy } from './folders.js';
+import { checkOutside, removeAll, removeCopy } from './folders.js';
 import { causeOfDamage, checkComplete, damagedFileError } from './source-damage.js';
-import { partialFolder, type CopyKind } from './write-folder.js';
+import { stagedCopy } from './staged-copy.js';
+import type { CopyKind } from './write-folder.js';
 
 const CHUNK_BYTES = 2 ** 20;
 
@@ -36,10 +35,10 @@ export async function copyLog(settings: FileLogSettings, from: string, to: strin
   const { host, codecs } = settings;
   const { disk } = host;
   checkOutside(to, from);
-  const partial = partialFolder(to);
+  const staged = stagedCopy(host, to);
+  const partial = staged.dir;
   try {
-    await checkEmpty(disk, to);
-    await disk.makeDir(partial);
+    await staged.create();
     const source = await copyUntilConsistent(settings, from, partial);
     checkComplete(from, source.missing);
     // Opening the copy drops a torn write at its end.
@@ -60,8 +59,7 @@ export async function copyLog(settings: FileLogSettings, from: string, to: strin
     checkComplete(from, report.missing ?? []);
     if (!report.isWhole) throw damagedFileError(report) ?? new Error('the disk has not stored what was written');
     if (kind === 'backup') await completeBackup(disk, partial, { ...source, head: report.head });
-    await disk.rename(partial, to);
-    await disk.syncDir(dirname(partial));
+    await staged.publish();
     return { ...report, dir: to };
   } catch (error) {
     await removeCopy(disk, partial).catch(() => undefined);

@@ -11,12 +11,6 @@ export function checkOutside(to: string, from: string): void {
     throw new MemoirError('OptionInvalid', `${to} is within ${from}: give a folder elsewhere`, { file: to });
 }
 
-/** @throws (rejects) `LogNotEmpty` */
-export async function checkEmpty(disk: Disk, dir: string): Promise<void> {
-  if ((await listIfExists(disk, dir)).length > 0)
-    throw new MemoirError('LogNotEmpty', `${dir} is not empty: give a folder that does not exist`, { file: dir });
-}
-
 /** Removes files of a log, and folders with files that were set aside. */
 export async function removeAll(disk: Disk, dir: string, names: readonly string[]): Promise<void> {
   for (const name of names) {

@@ -1,8 +1,6 @@
-import { dirname, join } from 'node:path';
-
 import { DIGEST_BYTES } from '../../format/frame.js';
 import { lineageOfCopy } from '../../lineage.js';
-import { temporaryName, writeAtomically } from '../files/atomic-write.js';
+import { writeAtomically } from '../files/atomic-write.js';
 import { toMemoirError } from '../files/file-errors.js';
 import { segmentName } from '../files/file-names.js';
 import type { Host } from '../host/host.js';
@@ -13,7 +11,8 @@ import { parseDigest } from '../segments/segment-header.js';
 import { completeBackup } from './backup-record.js';
 import { copyContents, originOf, type CopySettings, type FrozenLog } from './copy-contents.js';
 import { CopyWriter } from './copy-writer.js';
-import { checkEmpty, removeCopy } from './folders.js';
+import { removeCopy } from './folders.js';
+import { stagedCopy } from './staged-copy.js';
 
 export interface FolderCopySettings extends CopySettings {
   readonly host: Host;
@@ -37,27 +36,20 @@ export async function writeFolder(
   kind: CopyKind,
 ): Promise<LogReport> {
   const { disk } = settings.host;
-  const dir = partialFolder(to);
+  const staged = stagedCopy(settings.host, to);
+  const { dir } = staged;
   try {
-    await checkEmpty(disk, to);
-    await disk.makeDir(dir);
+    await staged.create();
     // A folder without a lock file would get another lineage when it is opened.
     await (await acquireWriterLock(settings.host, dir)).release();
     const report = await fillFolder(settings, from, dir);
     if (kind === 'backup') await completeBackup(disk, dir, originOf(from));
-    // This fails if the target has got files meanwhile.
-    await disk.rename(dir, to);
-    await disk.syncDir(dirname(dir));
+    await staged.publish();
     return { ...report, dir: to };
   } catch (error) {
     await removeCopy(disk, dir).catch(() => undefined);
     throw toMemoirError(error, `cannot copy the log to ${to}`);
   }
-}
-
-/** Where a copy is until it is complete: beside its folder, also if the path ends with a slash. */
-export function partialFolder(to: string): string {
-  return temporaryName(join(to, '.'));
 }
 
 /** Copies a log to a folder that has none, and verifies the copy. */
