@@ -1,6 +1,7 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { messageOf } from '../../../platform/error-message.js';
 import { MemoirError } from '../../../platform/errors.js';
+import { hasCode } from '../host/disk.js';
 import { SegmentError } from '../segments/segment-reader.js';
 
 /** Converts a fault in a file to an error; returns any other error unchanged. */
@@ -39,7 +40,14 @@ export function toMemoirError(error: unknown, what: string): MemoirError {
   return error instanceof MemoirError ? error : refusedError(what, error);
 }
 
+/** Whether a file may be intact: another program blocks it, or the process lacks a permission or a resource. */
+export function isAccessError(error: unknown): boolean {
+  return hasCode(error, 'EBUSY', 'EPERM', 'EACCES', 'EMFILE', 'ENFILE', 'ENOMEM');
+}
+
 export function unreadableError(path: string, cause: unknown): MemoirError {
+  // Damaged files are set aside.
+  if (isAccessError(cause)) return refusedError(`cannot read ${path}`, cause);
   const message = `cannot read ${path}: ${messageOf(cause)}. Check the disk`;
   return new MemoirError('Damaged', message, { file: path, byte: 0, cause });
 }

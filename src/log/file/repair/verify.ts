@@ -9,7 +9,7 @@ import { verifyIndexes, type IndexReport } from '../segment-indexes/verify-index
 import { logFilesOf, type LogFiles } from '../recovery/log-reset.js';
 import { isReplacing } from '../recovery/replacement-files.js';
 import { readShutdownMarker, type ShutdownMarker } from '../recovery/shutdown-marker.js';
-import { unreadableError } from '../files/file-errors.js';
+import { isAccessError, unreadableError } from '../files/file-errors.js';
 import type { FileReport } from './file-report.js';
 import type { Host } from '../host/host.js';
 import { hasState, newestRange, inspectFiles, type ValidRange } from './valid-ranges.js';
@@ -86,7 +86,11 @@ export async function inspectLog(
 ): Promise<InspectedLog> {
   // Before the files, to which an update may add.
   const record = await readCompletedBackup(host.disk, dir).catch(() => undefined);
-  const readMarker = () => readShutdownMarker(host.disk, dir).catch(() => 'unreadable' as const);
+  const readMarker = () =>
+    readShutdownMarker(host.disk, dir).catch((error: unknown) => {
+      if (isAccessError(error)) throw unreadableError(dir, error);
+      return 'unreadable' as const;
+    });
   const marker = await readMarker();
   const names = await host.disk.list(dir).catch((cause: unknown) => {
     throw unreadableError(dir, cause);
