@@ -67,6 +67,8 @@ export interface FileIdentity {
   readonly bytes: number;
   /** Unique in its file system until the file is removed. Some, such as exFAT, give a file another one now and then. */
   readonly inode: string;
+  /** True if the file never gets another inode, so that another one proves that it is a copy. */
+  readonly isInodeStable?: boolean;
   /** When it was created, in ms since 1970. Where that is not recorded, 0 or `changedAt`. */
   readonly bornAt: number;
   /** When its content or name last changed, in ms since 1970, by the clock of the file system. */

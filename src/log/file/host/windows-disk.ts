@@ -4,7 +4,6 @@
 // - A rename cannot replace an open file, but an open file can be renamed. So the target first moves to
 //   `<name>.replaced`. Until the new file has the name, readers find the old one there, and after a crash, the next
 //   writer moves it back.
-// - A rename cannot replace a folder, not even an empty one.
 // - A removed file keeps its name until it is closed, unless libuv is 1.49 or later and the file system is NTFS. A
 //   writer that was taken over would still find its lock. So a file gets a temporary name before it is removed.
 // - Virus scanners and backup programs open files in a way that refuses other calls. Such calls are repeated.
@@ -13,7 +12,7 @@
 import { runSteps, runStepsNow, settled, type Steps } from '../../../platform/steps.js';
 import { ignoringErrors, temporaryName } from '../files/atomic-write.js';
 import { isRemovedFile, REMOVED, REPLACED_SUFFIX, replacedFilesIn } from '../files/file-names.js';
-import { forwardingDisk, hasCode, type Disk, type DiskFile, type SyncDisk } from './disk.js';
+import { forwardingDisk, hasCode, type Disk, type DiskFile, type FileIdentity, type SyncDisk } from './disk.js';
 
 /** The waits before a refused call is repeated, in ms. Together they are shorter than the silence that loses a lock. */
 const WAITS_MS = [1, 10, 50, 100, 250, 500, 1000, 2000];
@@ -40,7 +39,7 @@ export function windowsDisk(disk: Disk, sleep: Sleep): Disk {
     },
     rename: (from, to) => runSteps(files.rename(from, to)),
     remove: (path) => runSteps(files.remove(path)),
-    ...(disk.identity && { identity: (path) => runSteps(orReplaced(path, (found) => disk.identity!(found))) }),
+    ...(disk.identity && { identity: (path) => runSteps(identityOf(path, (found) => disk.identity!(found))) }),
     ...(disk.removeEmptyDir && {
       removeEmptyDir: (path) => runSteps(files.retry([...IN_USE, 'ENOTEMPTY'], () => disk.removeEmptyDir!(path))),
     }),
@@ -56,7 +55,7 @@ function windowsSyncDisk(disk: SyncDisk, sleep: Sleep): SyncDisk {
       runStepsNow(files.open(path, how, (found) => disk.open(found, how, writeThrough))),
     rename: (from, to) => runStepsNow(files.rename(from, to)),
     remove: (path) => runStepsNow(files.remove(path)),
-    identity: (path) => runStepsNow(orReplaced(path, (found) => disk.identity(found))),
+    identity: (path) => runStepsNow(identityOf(path, (found) => disk.identity(found))),
     ...(disk.list && { list: (path) => withReplacedFiles(disk.list!(path)) }),
   };
 }
@@ -82,9 +81,6 @@ class WindowsFiles {
       if (!hasCode(error, ...IN_USE)) throw error;
     }
     if (yield* this.#isFile(to)) return yield* this.#replace(from, to);
-    const disk = this.#disk;
-    // If a folder with files stays, the rename fails, as it should.
-    if ('makeDir' in disk) yield* ignoringErrors(() => settled(disk.removeEmptyDir?.(to)));
     yield* this.#move(from, to);
   }
 
@@ -172,6 +168,14 @@ function* orReplaced<A>(path: string, access: (path: string) => A): Steps<Awaite
     }
   }
   return yield* settled(access(path));
+}
+
+/**
+ * A file keeps its id until it is removed or, on FAT, moved: see BY_HANDLE_FILE_INFORMATION. Its times do not show that
+ * it is a copy, since programs such as robocopy preserve them.
+ */
+function* identityOf(path: string, read: (path: string) => Promise<FileIdentity> | FileIdentity): Steps<FileIdentity> {
+  return { ...(yield* orReplaced(path, read)), isInodeStable: true };
 }
 
 function withReplacedFiles(names: readonly string[]): readonly string[] {

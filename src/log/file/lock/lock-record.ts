@@ -49,5 +49,6 @@ export function decodeLockRecord(bytes: Uint8Array): LockRecord | undefined {
 export function otherFile(record: LockRecord, file: FileIdentity): 'certain' | 'possible' | undefined {
   // Some file systems round the time when the file is read again.
   if (record.bornAt !== undefined && Math.abs(record.bornAt - file.bornAt) > BORN_STEP_MS) return 'certain';
-  return record.inode !== undefined && record.inode !== file.inode ? 'possible' : undefined;
+  if (record.inode === undefined || record.inode === file.inode) return undefined;
+  return file.isInodeStable === true ? 'certain' : 'possible';
 }

@@ -21,6 +21,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import type { Disk, FileIdentity } from '../../../../src/log/file/host/disk.js';
 import { systemDisk } from '../../../../src/log/file/host/node-host.js';
+import { windowsDisk } from '../../../../src/log/file/host/windows-disk.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 
 const tables = { tasks: table(t.strict({ id: t.Int, text: t.string }), { primaryKey: 'id' }) };
@@ -150,8 +151,12 @@ describe('a copy of a folder', () => {
     return { disk: { ...systemDisk(), identity } };
   }
 
+  const sameTimes = hostWith(() => ({ bornAt: 1, changedAt: 2 }));
+  const onWindows = { disk: windowsDisk(sameTimes.disk, { later: () => Promise.resolve(), now: () => undefined }) };
+
   it.each([
     ['was made at once', {}, {}],
+    ['has the same times on Windows', onWindows, onWindows],
     ['has the same inode', hostWith(() => ({ inode: '1' })), hostWith(() => ({ inode: '1' }))],
     [
       'was made a minute later, where files have no time of creation,',
