@@ -36,13 +36,13 @@ async function readerOf(url: string, options: object = {}) {
     onTestFinished(() => store.close());
     return store;
   };
-  await openShared();
+  const writer = await openShared();
   const errors: Error[] = [];
   const onError = (error: unknown) => errors.push(error as Error);
   const given = { commands: bankCommands, authenticate, prefix: '/api', forward: () => url, onError, ...options };
   const handler = serve(await openShared(), given);
   const send = (to = USER_URL, headers = {}) => handler(postRequest(COMMAND, headers, to));
-  return { handler, errors, send };
+  return { handler, errors, send, writer };
 }
 
 /** A writer that records what it receives, and what its `authenticate` sees. */
@@ -126,6 +126,17 @@ describe('a failure to forward', () => {
     for (let i = 0; i < 3; i++) expect((await send()).status).toBe(503);
     expect(errors.map(({ message }) => message)).toEqual([expect.stringContaining(`${url}/commands: `)]);
     expect(causesOf(errors[0]!.cause)).toMatch(cause);
+  });
+
+  it('is an answer that has not come when this process has taken over', async () => {
+    let arrived = () => {};
+    const hanging = new Promise<void>((resolve) => (arrived = resolve));
+    const { send, errors, writer } = await readerOf(await listen(() => arrived()));
+    const answer = send();
+    await hanging;
+    await writer.close();
+    expect([(await answer).status, (await send()).status]).toEqual([503, 200]);
+    expect(errors.map(({ cause }) => String(cause))).toEqual([expect.stringContaining('no longer writes')]);
   });
 
   it('is reported again after half a minute', async () => {
