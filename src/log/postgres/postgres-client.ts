@@ -26,6 +26,8 @@ const TIMEOUT_MS = 30_000;
 /** An append, a follower, a heartbeat and a snapshot do not wait for each other. */
 const CONNECTIONS = 4;
 
+const NO_TIME_LIMIT = '. Give the pool `connectionTimeoutMillis`, or attempts that hang can fill it for good';
+
 /** The share of the time limit that the first attempt gets. It doubles after each attempt that takes longer. */
 const FIRST_SHARE = 1 / 6;
 
@@ -188,6 +190,8 @@ export class PostgresClient {
       return await this.#within(limitMs, 'connection', connecting);
     } catch (error) {
       connecting.then((late) => giveBack(late, true), ignoreLostConnection);
+      // pg-pool ends an attempt to connect only after that time. Until then, it takes a place in the pool.
+      if (error instanceof NoAnswer && !this.pool.options.connectionTimeoutMillis) error.message += NO_TIME_LIMIT;
       throw error;
     }
   }

@@ -20,7 +20,7 @@ export interface Client extends Emitter {
 /** What is used of pg, which this entry does not import. */
 export interface Pool {
   readonly totalCount: number;
-  readonly options: { readonly max: number; readonly password?: unknown };
+  readonly options: { readonly max: number; readonly connectionTimeoutMillis?: number; readonly password?: unknown };
   readonly Client: unknown;
   connect(callback: (error: Error | undefined, client: Client | undefined) => void): void;
   end(): Promise<void>;
@@ -61,8 +61,8 @@ export class MirrorPool {
   }
 
   /** The client has the listener `ignore` for errors. */
-  connect(): Promise<Client> {
-    const pool = isLogPool(this.#given) ? (this.#second ??= secondPool(this.#given)) : this.#given;
+  connect(timeoutMs: number): Promise<Client> {
+    const pool = isLogPool(this.#given) ? (this.#second ??= secondPool(this.#given, timeoutMs)) : this.#given;
     return new Promise((resolve, reject) => {
       // With a callback, the listener is there before the connection can report an error.
       pool.connect((error, client) => {
@@ -80,9 +80,16 @@ export class MirrorPool {
   }
 }
 
-function secondPool(given: Pool): Pool {
+function secondPool(given: Pool, timeoutMs: number): Pool {
   const { options } = given;
-  const limits = { min: 0, max: Math.min(options.max, CONNECTIONS_MAX), allowExitOnIdle: true };
+  // Without a time limit, attempts to connect to a server that hangs would keep their places.
+  const connectionTimeoutMillis = options.connectionTimeoutMillis || timeoutMs;
+  const limits = {
+    min: 0,
+    max: Math.min(options.max, CONNECTIONS_MAX),
+    allowExitOnIdle: true,
+    connectionTimeoutMillis,
+  };
   const PgPool = baseClassOf(given);
   // The options of a pool do not enumerate the password.
   const pool = new PgPool({ ...options, password: options.password, ...limits }, given.Client);

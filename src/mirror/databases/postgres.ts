@@ -134,7 +134,7 @@ export class Postgres implements Database {
   }
 
   async #connect(): Promise<Client> {
-    const connecting = this.#pool.connect();
+    const connecting = this.#pool.connect(this.#timeoutMs);
     if (await settlesWithin(this.#timeoutMs, connecting)) return connecting;
     connecting.then((late) => late.release(true), ignore);
     throw new Error(`the pool has given no connection to PostgreSQL within ${this.#timeoutMs} ms`);
