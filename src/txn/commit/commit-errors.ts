@@ -15,8 +15,8 @@ export function commitError({ id, offset }: AnyBatch, failure: MemoirError): Mem
     ? new MemoirError('LogRefused', `the log rejected the batch: ${failure.message}`, fields)
     : new MemoirError(
         'OutcomeUnknown',
-        `the log may or may not have the batch: ${failure.message}. Reopen the store and repeat the transaction with ` +
-          'its id',
+        `the log may or may not have the batch: ${failure.message}. Repeat the transaction with its id; unless its ` +
+          'log is shared, reopen the store first',
         fields,
       );
 }
