@@ -1,7 +1,7 @@
 import { existsSync, lstatSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { fileLog, type Disk } from 'memoir/log/file';
+import { fileLog, type Disk, type Host } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
 import { scratch } from '../../../../cli/test/support/memoir.js';
@@ -20,10 +20,10 @@ async function prepare() {
 }
 
 describe.each([
-  ['a backup', (from: string, to: string, host = {}) => fileLog({ dir: from, host }).backup(to)],
+  ['a backup', (from: string, to: string, host: Partial<Host>) => fileLog({ dir: from, host }).backup(to)],
   [
     'a restore to a moment',
-    (from: string, to: string, host = {}) => fileLog({ dir: to, host }).restore(from, { at: 2 }),
+    (from: string, to: string, host: Partial<Host>) => fileLog({ dir: to, host }).restore(from, { at: 2 }),
   ],
 ])('%s into an empty folder', (_, copy) => {
   it('keeps that folder and its permissions, also behind a link', async () => {
@@ -31,7 +31,7 @@ describe.each([
     const { ino, mode } = statSync(to);
     const link = join(root, 'link');
     symlinkSync(to, link, 'junction');
-    await copy(from, link);
+    await copy(from, link, {});
     expect(statSync(to)).toMatchObject({ ino, mode });
     expect(lstatSync(link).isSymbolicLink()).toBe(true);
     expect(readdirSync(to).filter((name) => /replace|erased|aside/.test(name))).toEqual([]);
@@ -43,7 +43,7 @@ describe.each([
     const left = join(to, `replace-${'0'.repeat(32)}.tmp`);
     mkdirSync(left);
     writeFileSync(join(left, 'clean'), '');
-    await copy(from, to);
+    await copy(from, to, {});
     expect(existsSync(left)).toBe(false);
   });
 
