@@ -1,6 +1,4 @@
-import { Subscription } from 'rxjs';
-
-import type { SharedStore, Tables, WriterInfo } from '../../entries/index.js';
+import type { SharedStore, Tables } from '../../entries/index.js';
 import { onAbort, startTimer } from '../../entries/internal.js';
 import { foreignAnswerError, problemIn, RETURNED_HEADERS } from '../forwarding/forwarded-answer.js';
 import { ADDRESSING_HEADERS } from '../forwarding/original-heads.js';
@@ -14,8 +12,8 @@ import type { ServerParts } from '../route.js';
 /** Marks a request that was passed on, so that two processes which take each other for the writer do not loop. */
 const FORWARDED = 'memoir-forwarded';
 
-/** How long a process may take to answer after it has stopped being the writer, in ms. */
-const LAST_ANSWER_MS = 1000;
+/** The time limit for a writer that hangs, in ms. The client then sends its commands again, and they run once. */
+const ANSWER_MS = 10_000;
 
 /**
  * Headers of one connection (RFC 9110, section 7.6.1), of the body's encoding, and of the check of origins. The writer
@@ -45,8 +43,11 @@ export async function askWriter(
   if (target.includes('?')) url.search = target.slice(target.indexOf('?'));
   const kept = [...head.headers].filter(([name]) => !NOT_FORWARDED.some((pattern) => pattern.test(name)));
   const added = { ...originalHeads.headersFor(head), 'content-type': 'application/json', [FORWARDED]: '1' };
-  const call = watchWriter(served, address, context);
+  const call = new AbortController();
+  const stopListening = onAbort(context.signal, () => call.abort());
+  const cancelTimer = startTimer(ANSWER_MS, () => call.abort(new Error(`no answer within ${ANSWER_MS} ms`)));
   try {
+    context.check();
     const headers = { ...Object.fromEntries(kept), ...added };
     const reply = await post(url, { headers, body: JSON.stringify(json), signal: call.signal });
     const problem = problemIn(reply);
@@ -58,24 +59,9 @@ export async function askWriter(
     const detail = 'the process that writes has not answered: send the commands again';
     throw new ProblemError(503, { code: 'OutcomeUnknown', detail, retryAfter: 1 });
   } finally {
-    call.end();
+    stopListening();
+    cancelTimer();
   }
-}
-
-/** A signal that aborts with the request, or soon after the log has got another writer: this one may hang. */
-function watchWriter(served: object, address: string | undefined, context: RequestContext) {
-  const controller = new AbortController();
-  const abort = (): void => controller.abort(new Error('that process has not answered, and no longer writes'));
-  const watching = new Subscription(onAbort(context.signal, () => controller.abort()));
-  if (context.isAborted) controller.abort();
-  if ('writer' in served) {
-    const writers = (served as SharedStore<Tables>).writer();
-    const onWriter = (writer: WriterInfo): void => {
-      if (writer.role === 'writer' || writer.address !== address) watching.add(startTimer(LAST_ANSWER_MS, abort));
-    };
-    watching.add(writers.subscribe(onWriter));
-  }
-  return { signal: controller.signal, end: () => watching.unsubscribe() };
 }
 
 /** @throws (rejects) unless a handler answers, or something before it refuses this request, as with 401 or 413 */

@@ -36,13 +36,13 @@ async function readerOf(url: string, options: object = {}) {
     onTestFinished(() => store.close());
     return store;
   };
-  const writer = await openShared();
+  await openShared();
   const errors: Error[] = [];
   const onError = (error: unknown) => errors.push(error as Error);
   const given = { commands: bankCommands, authenticate, prefix: '/api', forward: () => url, onError, ...options };
   const handler = serve(await openShared(), given);
   const send = (to = USER_URL, headers = {}) => handler(postRequest(COMMAND, headers, to));
-  return { handler, errors, send, writer };
+  return { handler, errors, send };
 }
 
 /** A writer that records what it receives, and what its `authenticate` sees. */
@@ -128,15 +128,17 @@ describe('a failure to forward', () => {
     expect(causesOf(errors[0]!.cause)).toMatch(cause);
   });
 
-  it('is an answer that has not come when this process has taken over', async () => {
+  it('is an answer that does not come within ten seconds', async () => {
     let arrived = () => {};
     const hanging = new Promise<void>((resolve) => (arrived = resolve));
-    const { send, errors, writer } = await readerOf(await listen(() => arrived()));
+    const { send, errors } = await readerOf(await listen(() => arrived()));
+    const timers = vi.spyOn(globalThis, 'setTimeout');
+    onTestFinished(() => timers.mockRestore());
     const answer = send();
     await hanging;
-    await writer.close();
-    expect([(await answer).status, (await send()).status]).toEqual([503, 200]);
-    expect(errors.map(({ cause }) => String(cause))).toEqual([expect.stringContaining('no longer writes')]);
+    for (const [fire, ms] of timers.mock.calls) if (ms === 10_000) fire();
+    expect((await answer).status).toBe(503);
+    expect(errors.map(({ cause }) => String(cause))).toEqual([expect.stringContaining('no answer within')]);
   });
 
   it('is reported again after half a minute', async () => {
