@@ -13,9 +13,9 @@ import { verifyFileLog, type LogReport } from '../repair/verify.js';
 import { missingFiles } from './backup-manifest.js';
 import { completeBackup, readCompletedBackup, type BackupRecord } from './backup-record.js';
 import { contentsFolder, contentsId, newestHeader } from './contents-id.js';
-import { checkOutside, removeAll, removeCopy } from './folders.js';
+import { checkOutside, removeAll } from './folders.js';
 import { causeOfDamage, checkComplete, damagedFileError } from './source-damage.js';
-import { stagedCopy } from './staged-copy.js';
+import { stageCopy } from './staged-copy.js';
 import type { CopyKind } from './write-folder.js';
 
 const CHUNK_BYTES = 2 ** 20;
@@ -32,40 +32,49 @@ const WAIT_MS = 50;
  *   log is
  */
 export async function copyLog(settings: FileLogSettings, from: string, to: string, kind: CopyKind): Promise<LogReport> {
-  const { host, codecs } = settings;
-  const { disk } = host;
   checkOutside(to, from);
-  const staged = stagedCopy(host, to);
-  const partial = staged.dir;
   try {
-    await staged.create();
-    const source = await copyUntilConsistent(settings, from, partial);
-    checkComplete(from, source.missing);
-    // Opening the copy drops a torn write at its end.
-    const copy = await openFileLog({ ...settings, dir: partial, isCopy: true });
-    await copy.close();
-    if (copy.warning !== undefined) {
-      const message =
-        `${from} lacks files or entries: open it once for writing, so that it continues from its newest state, and ` +
-        'copy it then';
-      throw new MemoirError('Damaged', message, { file: from, cause: copy.warning });
-    }
-    if (copy.head < source.markedHead)
-      throw new MemoirError('Damaged', `${from} has lost the entries ${copy.head + 1} to ${source.markedHead}`, {
-        file: from,
-      });
-    await removeFaultyIndexes(disk, partial);
-    const report = await verifyFileLog(host, partial, codecs);
-    checkComplete(from, report.missing ?? []);
-    if (!report.isWhole) throw damagedFileError(report) ?? new Error('the disk has not stored what was written');
-    if (kind === 'backup') await completeBackup(disk, partial, { ...source, head: report.head });
-    await staged.publish();
+    const report = await stageCopy(settings.host, to, (partial) =>
+      copyAndVerify(settings, from, partial, kind).catch((error: unknown) => {
+        throw inOriginal(error, partial, from);
+      }),
+    );
     return { ...report, dir: to };
   } catch (error) {
-    await removeCopy(disk, partial).catch(() => undefined);
-    const cause = await causeOfDamage(host, from, inOriginal(error, partial, from));
-    throw toMemoirError(cause, `cannot copy the log in ${from} to ${to}`);
+    throw toMemoirError(await causeOfDamage(settings.host, from, error), `cannot copy the log in ${from} to ${to}`);
   }
+}
+
+async function copyAndVerify(
+  settings: FileLogSettings,
+  from: string,
+  partial: string,
+  kind: CopyKind,
+): Promise<LogReport> {
+  const { host, codecs } = settings;
+  const { disk } = host;
+  const source = await copyUntilConsistent(settings, from, partial);
+  checkComplete(from, source.missing);
+  if (kind === 'restore' && source.lineage === '') throw new Error('the source has no log');
+  // Opening the copy drops a torn write at its end.
+  const copy = await openFileLog({ ...settings, dir: partial, isCopy: true });
+  await copy.close();
+  if (copy.warning !== undefined) {
+    const message =
+      `${from} lacks files or entries: open it once for writing, so that it continues from its newest state, and ` +
+      'copy it then';
+    throw new MemoirError('Damaged', message, { file: from, cause: copy.warning });
+  }
+  if (copy.head < source.markedHead)
+    throw new MemoirError('Damaged', `${from} has lost the entries ${copy.head + 1} to ${source.markedHead}`, {
+      file: from,
+    });
+  await removeFaultyIndexes(disk, partial);
+  const report = await verifyFileLog(host, partial, codecs);
+  checkComplete(from, report.missing ?? []);
+  if (!report.isWhole) throw damagedFileError(report) ?? new Error('the disk has not stored what was written');
+  if (kind === 'backup') await completeBackup(disk, partial, { ...source, head: report.head });
+  return report;
 }
 
 interface CopiedLog extends Omit<BackupRecord, 'head'> {

@@ -2,13 +2,39 @@ import { isAbsolute, relative } from 'node:path';
 
 import { MemoirError } from '../../../platform/errors.js';
 import { removeIfExists } from '../files/atomic-write.js';
+import {
+  BACKUP_RECORD,
+  CONSUMERS,
+  indexesIn,
+  isRemovedFile,
+  segmentsIn,
+  SHUTDOWN_MARKER,
+  snapshotsIn,
+  UNFINISHED,
+} from '../files/file-names.js';
 import { hasCode, listIfExists, type Disk } from '../host/disk.js';
+import { setAsideIn } from '../recovery/replacement-files.js';
 
 /** @throws `OptionInvalid` if the folder for a copy is within that of the log */
 export function checkOutside(to: string, from: string): void {
   const steps = relative(from, to);
   if (steps !== '' && !/^\.\.(?:[/\\]|$)/.test(steps) && !isAbsolute(steps))
     throw new MemoirError('OptionInvalid', `${to} is within ${from}: give a folder elsewhere`, { file: to });
+}
+
+/** What file systems and file managers put into a volume or folder by themselves. */
+const SYSTEM_FILES = ['lost+found', 'System Volume Information', '$RECYCLE.BIN', '.DS_Store'];
+
+/** The names in a folder, without lock files and those of the system. */
+export function contentsIn(names: readonly string[]): readonly string[] {
+  return names.filter((name) => !name.startsWith('lock-') && !isRemovedFile(name) && !SYSTEM_FILES.includes(name));
+}
+
+/** The names that make up a log or a backup. */
+export function logFilesIn(names: readonly string[]): readonly string[] {
+  const numbered = [...segmentsIn(names), ...snapshotsIn(names), ...indexesIn(names)].map(([, name]) => name);
+  const others = names.filter((name) => [SHUTDOWN_MARKER, CONSUMERS, BACKUP_RECORD].includes(name));
+  return [...numbered, ...setAsideIn(names), ...others].filter((name) => name !== UNFINISHED);
 }
 
 /** Removes files of a log, and folders with files that were set aside. */

@@ -3,22 +3,12 @@
 // 2. It is renamed to `backup-next`. This step decides: as long as that folder exists, a restore reads from it.
 // 3. The old files are removed, the new ones are linked into place, and `backup-next` is renamed back and removed.
 import { writeAtomically } from '../files/atomic-write.js';
-import {
-  BACKUP_RECORD,
-  CONSUMERS,
-  indexesIn,
-  NEXT_BACKUP,
-  segmentsIn,
-  SHUTDOWN_MARKER,
-  snapshotsIn,
-  TEMPORARY_SUFFIX,
-} from '../files/file-names.js';
+import { NEXT_BACKUP, TEMPORARY_SUFFIX, UNFINISHED } from '../files/file-names.js';
 import type { Disk } from '../host/disk.js';
-import { setAsideIn } from '../recovery/replacement-files.js';
 import { completeBackup } from './backup-record.js';
 import { originOf, type FrozenLog } from './copy-contents.js';
-import { removeAll, removeCopy } from './folders.js';
-import { fillFolder, UNFINISHED, type FolderCopySettings } from './write-folder.js';
+import { logFilesIn, removeAll, removeCopy } from './folders.js';
+import { fillFolder, type FolderCopySettings } from './write-folder.js';
 
 export const STAGED_BACKUP = NEXT_BACKUP + TEMPORARY_SUFFIX;
 
@@ -48,7 +38,7 @@ export async function finishReplacingBackup(disk: Disk, dir: string): Promise<vo
   await removeCopy(disk, staged);
   if (!names.includes(NEXT_BACKUP)) return;
   await writeAtomically(disk, dir, UNFINISHED, []);
-  await removeAll(disk, dir, replacedIn(names));
+  await removeAll(disk, dir, logFilesIn(names));
   for (const name of await disk.list(next)) await linkDurably(disk, `${next}/${name}`, `${dir}/${name}`);
   await disk.syncDir(dir);
   await disk.remove(`${dir}/${UNFINISHED}`);
@@ -67,10 +57,4 @@ async function linkDurably(disk: Disk, from: string, to: string): Promise<void> 
   } finally {
     await file.close();
   }
-}
-
-function replacedIn(names: readonly string[]): readonly string[] {
-  const numbered = [...segmentsIn(names), ...snapshotsIn(names), ...indexesIn(names)].map(([, name]) => name);
-  const all = [...numbered, ...setAsideIn(names), SHUTDOWN_MARKER, CONSUMERS, BACKUP_RECORD];
-  return all.filter((name) => name !== UNFINISHED);
 }

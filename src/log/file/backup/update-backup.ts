@@ -6,7 +6,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import { encodePositions } from '../../format/consumer-positions.js';
 import { cleanUpFolder } from '../files/atomic-write.js';
 import { toMemoirError } from '../files/file-errors.js';
-import { BACKUP_RECORD, isRemovedFile, NEXT_BACKUP, snapshotName } from '../files/file-names.js';
+import { BACKUP_RECORD, NEXT_BACKUP, snapshotName } from '../files/file-names.js';
 import { listIfExists, type Disk } from '../host/disk.js';
 import { fencedDisk } from '../lock/fenced-disk.js';
 import { acquireWriterLock } from '../lock/writer-lock.js';
@@ -16,8 +16,9 @@ import { checkSource, type FoundBackup } from './check-source.js';
 import { copyEntries, copySnapshots, originOf, type FrozenLog } from './copy-contents.js';
 import { CopyWriter } from './copy-writer.js';
 import { readFolderEnd } from './folder-end.js';
-import { removeAll } from './folders.js';
+import { contentsIn, removeAll } from './folders.js';
 import { finishReplacingBackup, replaceBackup, STAGED_BACKUP } from './replace-backup.js';
+import { isUnfinishedCopy } from './staged-copy.js';
 import type { FolderCopySettings } from './write-folder.js';
 
 /** What an update of a backup has done. */
@@ -76,9 +77,11 @@ function checkExists({ log }: FrozenLog): void {
 }
 
 function checkTarget(dir: string, names: readonly string[]): void {
+  if (isUnfinishedCopy(names))
+    throw new MemoirError('LogNotEmpty', `a copy into ${dir} has not finished: repeat it`, { file: dir });
   if (names.includes(BACKUP_RECORD) || names.includes(NEXT_BACKUP)) return;
-  // An interrupted first update leaves these.
-  if (names.every((name) => name === STAGED_BACKUP || name.startsWith('lock-') || isRemovedFile(name))) return;
+  // An interrupted first update leaves this.
+  if (contentsIn(names).every((name) => name === STAGED_BACKUP)) return;
   const message = `${dir} is not a backup, or one of an older version of memoir: give a folder that does not exist`;
   throw new MemoirError('LogNotEmpty', message, { file: dir });
 }

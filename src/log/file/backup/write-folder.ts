@@ -2,7 +2,7 @@ import { DIGEST_BYTES } from '../../format/frame.js';
 import { lineageOfCopy } from '../../lineage.js';
 import { writeAtomically } from '../files/atomic-write.js';
 import { toMemoirError } from '../files/file-errors.js';
-import { segmentName } from '../files/file-names.js';
+import { UNFINISHED } from '../files/file-names.js';
 import type { Host } from '../host/host.js';
 import { acquireWriterLock } from '../lock/writer-lock.js';
 import { writeShutdownMarker } from '../recovery/shutdown-marker.js';
@@ -11,8 +11,7 @@ import { parseDigest } from '../segments/segment-header.js';
 import { completeBackup } from './backup-record.js';
 import { copyContents, originOf, type CopySettings, type FrozenLog } from './copy-contents.js';
 import { CopyWriter } from './copy-writer.js';
-import { removeCopy } from './folders.js';
-import { stagedCopy } from './staged-copy.js';
+import { stageCopy } from './staged-copy.js';
 
 export interface FolderCopySettings extends CopySettings {
   readonly host: Host;
@@ -20,9 +19,6 @@ export interface FolderCopySettings extends CopySettings {
 
 /** Only a backup can be updated later. */
 export type CopyKind = 'backup' | 'restore';
-
-/** An empty file with this name is a damaged segment, so what a killed process leaves does not open as a log. */
-export const UNFINISHED = segmentName(0);
 
 /**
  * Copies a log of any kind to a new folder with a lineage of its own, which appears once it is complete and verified.
@@ -35,21 +31,17 @@ export async function writeFolder(
   to: string,
   kind: CopyKind,
 ): Promise<LogReport> {
-  const { disk } = settings.host;
-  const staged = stagedCopy(settings.host, to);
-  const { dir } = staged;
-  try {
-    await staged.create();
+  const { host } = settings;
+  const fill = async (dir: string): Promise<LogReport> => {
     // A folder without a lock file would get another lineage when it is opened.
-    await (await acquireWriterLock(settings.host, dir)).release();
+    await (await acquireWriterLock(host, dir)).release();
     const report = await fillFolder(settings, from, dir);
-    if (kind === 'backup') await completeBackup(disk, dir, originOf(from));
-    await staged.publish();
+    if (kind === 'backup') await completeBackup(host.disk, dir, originOf(from));
     return { ...report, dir: to };
-  } catch (error) {
-    await removeCopy(disk, dir).catch(() => undefined);
+  };
+  return stageCopy(host, to, fill).catch((error: unknown) => {
     throw toMemoirError(error, `cannot copy the log to ${to}`);
-  }
+  });
 }
 
 /** Copies a log to a folder that has none, and verifies the copy. */

@@ -22,6 +22,8 @@ export const CONSUMERS = 'consumers';
 export const BACKUP_RECORD = 'backup-of';
 /** A folder with a whole copy, which is replacing the files of a backup. */
 export const NEXT_BACKUP = 'backup-next';
+/** An empty file with this name is a damaged segment, so what a killed process leaves does not open as a log. */
+export const UNFINISHED = segmentName(0);
 
 export function segmentName(base: number): string {
   return `log-${padded(base)}.avro`;

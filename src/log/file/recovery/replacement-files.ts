@@ -20,10 +20,6 @@ export function isReplacing(names: readonly string[]): boolean {
   return names.some((name) => FINISHED.test(name));
 }
 
-export function isUnfinishedReplacement(name: string): boolean {
-  return UNFINISHED.test(name);
-}
-
 /** The folder for new files, until it is complete. */
 export function replacementFolder(dir: string, token: string): string {
   return `${dir}/replace-${token}.tmp`;
@@ -47,7 +43,7 @@ export async function finishReplacement(disk: Disk, dir: string): Promise<void> 
     const from = `${dir}/${name}`;
     const token = FINISHED.exec(name)?.[1];
     if (token !== undefined) await moveFiles(disk, from, dir, asideFolder(dir, token));
-    else if (!isUnfinishedReplacement(name)) continue;
+    else if (!UNFINISHED.test(name)) continue;
     await removeFolder(disk, from);
     await disk.syncDir(dir);
   }

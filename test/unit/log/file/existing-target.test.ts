@@ -1,5 +1,5 @@
-import { existsSync, lstatSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { lstatSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 
 import { fileLog, type Disk, type Host } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
@@ -8,7 +8,7 @@ import { scratch } from '../../../../cli/test/support/memoir.js';
 import { systemDisk } from '../../../../src/log/file/host/node-host.js';
 import { idsIn, openPeople } from '../../../support/logs/backups.js';
 
-/** A log with two rows, and an empty folder that only its owner may read. */
+/** A log with two rows, and an empty volume that only its owner may read. */
 async function prepare() {
   const root = scratch();
   const from = join(root, 'data');
@@ -16,6 +16,7 @@ async function prepare() {
   await using program = await openPeople(fileLog({ dir: from }));
   await program.add(2);
   mkdirSync(to, { mode: 0o700 });
+  mkdirSync(join(to, 'lost+found'));
   return { root, from, to };
 }
 
@@ -34,26 +35,49 @@ describe.each([
     await copy(from, link, {});
     expect(statSync(to)).toMatchObject({ ino, mode });
     expect(lstatSync(link).isSymbolicLink()).toBe(true);
-    expect(readdirSync(to).filter((name) => /replace|erased|aside/.test(name))).toEqual([]);
+    expect(readdirSync(to).filter((name) => /tmp|log-0+\./.test(name))).toEqual([]);
     expect(await idsIn(fileLog({ dir: to }))).toEqual([1, 2]);
   });
 
-  it('removes what an interrupted one has left', async () => {
-    const { from, to } = await prepare();
-    const left = join(to, `replace-${'0'.repeat(32)}.tmp`);
-    mkdirSync(left);
-    writeFileSync(join(left, 'clean'), '');
-    await copy(from, to, {});
-    expect(existsSync(left)).toBe(false);
+  it('is no log until it is complete, and can be repeated after a failure at any step', async () => {
+    const { root, from } = await prepare();
+    for (let step = 0, isComplete = false; !isComplete; step++) {
+      const to = join(root, `target-${step}`);
+      mkdirSync(to);
+      // From that step on, nothing changes any more, as if the process were killed.
+      let left = step;
+      const real = systemDisk();
+      const isMove = (path: string) => dirname(resolve(path)) === to && !/lock-/.test(path);
+      const check = (path: string) =>
+        left < 0 || (isMove(path) && --left < 0) ? Promise.reject(new Error('killed')) : undefined;
+      const disk: Disk = {
+        ...real,
+        rename: (old, path) => check(path) ?? real.rename(old, path),
+        remove: (path) => check(path) ?? real.remove(path),
+      };
+      isComplete = await copy(from, to, { disk }).then(Boolean, () => false);
+      if (!isComplete) {
+        await expect(fileLog({ dir: `${to}-restored` }).restore(to)).rejects.toThrow(/no log|log-0+\.avro/);
+        await copy(from, to, {});
+      }
+      expect(await idsIn(fileLog({ dir: to }))).toEqual([1, 2]);
+    }
   });
 
-  it('is refused if the folder gets files meanwhile', async () => {
+  it('keeps writers out meanwhile, and is refused if there are other files', async () => {
     const { from, to } = await prepare();
-    const link: Disk['link'] = (...paths) => {
-      writeFileSync(join(to, 'other'), '');
-      return systemDisk().link(...paths);
+    const opened: unknown[] = [];
+    const makeDir = async (path: string) => {
+      await systemDisk().makeDir(path);
+      if (opened.length === 0)
+        opened.push(
+          await fileLog({ dir: to })
+            .open()
+            .catch((error: unknown) => error),
+        );
     };
-    await expect(copy(from, to, { disk: { ...systemDisk(), link } })).rejects.toMatchObject({ code: 'LogNotEmpty' });
-    expect(readdirSync(to)).toEqual(['other']);
+    await copy(from, to, { disk: { ...systemDisk(), makeDir } });
+    expect(opened).toMatchObject([{ code: 'LogLocked' }]);
+    await expect(copy(from, to, {})).rejects.toMatchObject({ code: 'LogNotEmpty' });
   });
 });
