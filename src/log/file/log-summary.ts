@@ -4,7 +4,7 @@ import { readHead, type ContainerHead } from '../../codecs/bytes/avro-container.
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import { SNAPSHOT_FORMAT } from '../format/snapshot-layout.js';
 import { readIfExists, readRange } from './files/atomic-write.js';
-import { unreadableError } from './files/file-errors.js';
+import { checkAccess, unreadableError } from './files/file-errors.js';
 import { indexesIn } from './files/file-names.js';
 import type { DiskFile } from './host/disk.js';
 import type { Host, Owner } from './host/host.js';
@@ -72,7 +72,7 @@ export async function summarizeLog(host: Host, dir: string): Promise<LogSummary>
   const names = await host.disk.list(dir).catch((cause: unknown) => {
     throw unreadableError(dir, cause);
   });
-  const marker = await readShutdownMarker(host.disk, dir).catch(() => undefined);
+  const marker = await readShutdownMarker(host.disk, dir).catch((error: unknown) => checkAccess(dir, error));
   const { segments, snapshots, start } = logFilesOf(names, marker);
   const files: FileSummary[] = [];
   for (const [offset, file] of segments) files.push(await summarizeFile(host, dir, { kind: 'segment', offset, file }));
@@ -125,6 +125,7 @@ async function summarizeFile(
       await file.close();
     }
   } catch (error) {
+    checkAccess(`${dir}/${about.file}`, error);
     return { ...about, bytes, fault: messageOf(error) };
   }
 }

@@ -41,8 +41,13 @@ export function toMemoirError(error: unknown, what: string): MemoirError {
 }
 
 /** Whether a file may be intact: another program blocks it, or the process lacks a permission or a resource. */
-export function isAccessError(error: unknown): boolean {
+function isAccessError(error: unknown): boolean {
   return hasCode(error, 'EBUSY', 'EPERM', 'EACCES', 'EMFILE', 'ENFILE', 'ENOMEM');
+}
+
+/** For a reader that goes on without a damaged file. @throws `LogRefused` if the error does not show damage */
+export function checkAccess(path: string, error: unknown): undefined {
+  if (isAccessError(error)) throw unreadableError(path, error);
 }
 
 export function unreadableError(path: string, cause: unknown): MemoirError {

@@ -2,7 +2,7 @@ import { messageOf } from '../../../platform/error-message.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { HashChain, type EntryRef } from '../segments/hash-chain.js';
-import { isAccessError, unreadableError } from '../files/file-errors.js';
+import { checkAccess } from '../files/file-errors.js';
 import type { Host } from '../host/host.js';
 import { checkHeader } from '../recovery/crash-recovery.js';
 import { readSegmentHeader } from '../segments/segment-header.js';
@@ -94,7 +94,7 @@ export async function inspectSnapshot(
       ...(fault !== undefined && { fault: { byte: whole.wholeBytes, message: fault } }),
     };
   } catch (error) {
-    if (isAccessError(error)) throw unreadableError(`${dir}/${name}`, error);
+    checkAccess(`${dir}/${name}`, error);
     return { ...about, bytes: 0, entries: 0, wholeBytes: 0, fault: reportedFault(error) };
   }
 }

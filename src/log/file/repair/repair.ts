@@ -8,7 +8,7 @@ import { correctTimes } from './correct-times.js';
 import { asideFolder, finishReplacement } from '../recovery/replacement-files.js';
 import { finishReset } from '../recovery/log-reset.js';
 import { readShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-marker.js';
-import { damagedError, toMemoirError } from '../files/file-errors.js';
+import { checkAccess, damagedError, toMemoirError } from '../files/file-errors.js';
 import { resetSnapshotsIn, segmentsIn } from '../files/file-names.js';
 import type { FileReport, IntactSegment } from './file-report.js';
 import type { Host } from '../host/host.js';
@@ -84,7 +84,10 @@ export async function repairLocked(
   if (before.isWhole) return { before, after: before, dropped: [] };
   await removeManifest(disk, dir);
   await cleanUpFolder(disk, dir);
-  const old = await readShutdownMarker(disk, dir).catch(() => 'unreadable' as const);
+  const old = await readShutdownMarker(disk, dir).catch((error: unknown) => {
+    checkAccess(dir, error);
+    return 'unreadable' as const;
+  });
   if (old !== 'unreadable') await finishReset(disk, dir, old);
   const { report, range, files } = await inspectLog(host, dir, codecs, needsState);
   const { last, segments } = range;

@@ -9,7 +9,7 @@ import { verifyIndexes, type IndexReport } from '../segment-indexes/verify-index
 import { logFilesOf, type LogFiles } from '../recovery/log-reset.js';
 import { isReplacing } from '../recovery/replacement-files.js';
 import { readShutdownMarker, type ShutdownMarker } from '../recovery/shutdown-marker.js';
-import { isAccessError, unreadableError } from '../files/file-errors.js';
+import { checkAccess, unreadableError } from '../files/file-errors.js';
 import type { FileReport } from './file-report.js';
 import type { Host } from '../host/host.js';
 import { hasState, newestRange, inspectFiles, type ValidRange } from './valid-ranges.js';
@@ -60,6 +60,7 @@ export function verifyLiveLog(host: Host, dir: string, codecs: readonly ByteCode
     const value = await verifyFileLog(host, dir, codecs);
     return contents === (await identify()) ? { value } : undefined;
   }).catch(async (error: unknown) => {
+    checkAccess(dir, error);
     // After an interrupted erasure or repair, the report says what the folder has.
     if (!isReplacing(await host.disk.list(dir).catch(() => []))) throw error;
     return verifyFileLog(host, dir, codecs);
@@ -85,10 +86,10 @@ export async function inspectLog(
   needsState = false,
 ): Promise<InspectedLog> {
   // Before the files, to which an update may add.
-  const record = await readCompletedBackup(host.disk, dir).catch(() => undefined);
+  const record = await readCompletedBackup(host.disk, dir).catch((error: unknown) => checkAccess(dir, error));
   const readMarker = () =>
     readShutdownMarker(host.disk, dir).catch((error: unknown) => {
-      if (isAccessError(error)) throw unreadableError(dir, error);
+      checkAccess(dir, error);
       return 'unreadable' as const;
     });
   const marker = await readMarker();

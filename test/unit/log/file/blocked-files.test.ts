@@ -7,7 +7,7 @@ import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 
-it.each(['snapshot-', 'clean'])('takes no file %s for damaged that another program blocks', async (name) => {
+it.each(['snapshot-', 'log-', 'clean'])('takes no file %s for damaged that another program blocks', async (name) => {
   const seed = createStore({ tables });
   seed.transact((tx) => tx.notes.insert({ id: 'only in the snapshot' }));
   const disk = new SimulatedDisk();
@@ -18,10 +18,24 @@ it.each(['snapshot-', 'clean'])('takes no file %s for damaged that another progr
 
   disk.faults = (_, call, path) => (call === 'open' && path.startsWith(`log/${name}`) ? 'EBUSY' : undefined);
   const refusal = { code: 'LogRefused', message: expect.stringContaining('EBUSY') as string };
-  for (const call of [() => openStore({ tables, log, onError() {} }), () => log.verify(), () => log.repair()])
+  for (const call of [
+    () => openStore({ tables, log, onError() {} }),
+    () => log.inspect(),
+    () => log.verify(),
+    () => log.repair(),
+  ])
     await expect(call()).rejects.toMatchObject(refusal);
 
   disk.faults = () => undefined;
   await using store = await openStore({ tables, log });
   expect([store.lineage, store.now().notes.size]).toEqual([first.lineage, 2]);
+});
+
+it('does not verify a backup whose list of files is blocked', async () => {
+  const disk = new SimulatedDisk();
+  const host = new SimulatedHost();
+  await (await openStore({ tables, log: host.plan(disk) })).close();
+  await host.plan(disk).backup('backup');
+  disk.faults = (_, call, path) => (call === 'open' && path === 'backup/backup-of' ? 'EBUSY' : undefined);
+  await expect(host.plan(disk, { dir: 'backup' }).verify()).rejects.toMatchObject({ code: 'LogRefused' });
 });
