@@ -6,10 +6,10 @@ import {
   BACKUP_RECORD,
   CONSUMERS,
   indexesIn,
-  isRemovedFile,
   segmentsIn,
   SHUTDOWN_MARKER,
   snapshotsIn,
+  temporaryFilesIn,
   UNFINISHED,
 } from '../files/file-names.js';
 import { hasCode, listIfExists, type Disk } from '../host/disk.js';
@@ -25,9 +25,10 @@ export function checkOutside(to: string, from: string): void {
 /** What file systems and file managers put into a volume or folder by themselves. */
 const SYSTEM_FILES = ['lost+found', 'System Volume Information', '$RECYCLE.BIN', '.DS_Store'];
 
-/** The names in a folder, without lock files and those of the system. */
+/** The names in a folder, without lock files, temporary ones and those of the system. */
 export function contentsIn(names: readonly string[]): readonly string[] {
-  return names.filter((name) => !name.startsWith('lock-') && !isRemovedFile(name) && !SYSTEM_FILES.includes(name));
+  const ignored = [...SYSTEM_FILES, ...temporaryFilesIn(names)];
+  return names.filter((name) => !name.startsWith('lock-') && !ignored.includes(name));
 }
 
 /** The names that make up a log or a backup. */

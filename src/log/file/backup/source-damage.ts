@@ -1,4 +1,6 @@
 import { MemoirError } from '../../../platform/errors.js';
+import { unfinishedCopyError } from '../files/file-errors.js';
+import { UNFINISHED } from '../files/file-names.js';
 import type { Host } from '../host/host.js';
 import { inspectLog, type LogReport } from '../repair/verify.js';
 
@@ -13,6 +15,7 @@ export function checkComplete(dir: string, missing: readonly string[]): void {
 export function damagedFileError({ dir, files, floor, head }: LogReport): MemoirError | undefined {
   const damaged = files.find(({ fault }) => fault !== undefined);
   if (damaged?.fault === undefined) return undefined;
+  if (damaged.file === UNFINISHED) return unfinishedCopyError(dir);
   const { byte, message } = damaged.fault;
   const file = `${dir}/${damaged.file}`;
   const states = files.filter(({ kind, fault }) => kind === 'snapshot' && fault === undefined);

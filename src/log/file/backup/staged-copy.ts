@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 
 import { MemoirError } from '../../../platform/errors.js';
 import { cleanUpFolder, temporaryName, writeAtomically } from '../files/atomic-write.js';
-import { NEXT_BACKUP, temporaryFilesIn, UNFINISHED } from '../files/file-names.js';
+import { isUnfinishedCopy, UNFINISHED } from '../files/file-names.js';
 import { listIfExists, type Disk } from '../host/disk.js';
 import type { Host } from '../host/host.js';
 import { fencedDisk } from '../lock/fenced-disk.js';
@@ -31,11 +31,6 @@ export async function stageCopy<A>(host: Host, to: string, fill: (dir: string) =
   } finally {
     await lock.release();
   }
-}
-
-/** True for the files of a folder into which a copy is being made, or was when its process ended. */
-export function isUnfinishedCopy(names: readonly string[]): boolean {
-  return names.includes(UNFINISHED) && !names.includes(NEXT_BACKUP);
 }
 
 async function createFolder<A>(disk: Disk, to: string, fill: (dir: string) => Promise<A>): Promise<A> {
@@ -89,7 +84,6 @@ async function finish(disk: Disk, to: string): Promise<void> {
 async function checkEmpty(disk: Disk, dir: string): Promise<void> {
   const names = contentsIn(await listIfExists(disk, dir));
   const left = isUnfinishedCopy(names) ? [UNFINISHED, STAGED_COPY, ...logFilesIn(names)] : [];
-  const ignored = new Set([...left, ...temporaryFilesIn(names)]);
-  if (!names.every((name) => ignored.has(name)))
+  if (!names.every((name) => left.includes(name)))
     throw new MemoirError('LogNotEmpty', `${dir} is not empty: give an empty or new folder`, { file: dir });
 }

@@ -4,9 +4,9 @@
 import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { encodePositions } from '../../format/consumer-positions.js';
-import { cleanUpFolder } from '../files/atomic-write.js';
-import { toMemoirError } from '../files/file-errors.js';
-import { BACKUP_RECORD, NEXT_BACKUP, snapshotName } from '../files/file-names.js';
+import { cleanUpFolder, writeAtomically } from '../files/atomic-write.js';
+import { toMemoirError, unfinishedCopyError } from '../files/file-errors.js';
+import { BACKUP_RECORD, isUnfinishedCopy, NEXT_BACKUP, snapshotName, UNFINISHED } from '../files/file-names.js';
 import { listIfExists, type Disk } from '../host/disk.js';
 import { fencedDisk } from '../lock/fenced-disk.js';
 import { acquireWriterLock } from '../lock/writer-lock.js';
@@ -18,7 +18,6 @@ import { CopyWriter } from './copy-writer.js';
 import { readFolderEnd } from './folder-end.js';
 import { contentsIn, removeAll } from './folders.js';
 import { finishReplacingBackup, replaceBackup, STAGED_BACKUP } from './replace-backup.js';
-import { isUnfinishedCopy } from './staged-copy.js';
 import type { FolderCopySettings } from './write-folder.js';
 
 /** What an update of a backup has done. */
@@ -77,11 +76,10 @@ function checkExists({ log }: FrozenLog): void {
 }
 
 function checkTarget(dir: string, names: readonly string[]): void {
-  if (isUnfinishedCopy(names))
-    throw new MemoirError('LogNotEmpty', `a copy into ${dir} has not finished: repeat it`, { file: dir });
+  // An interrupted first update leaves these.
+  if (contentsIn(names).every((name) => name === STAGED_BACKUP || name === UNFINISHED)) return;
+  if (isUnfinishedCopy(names)) throw unfinishedCopyError(dir);
   if (names.includes(BACKUP_RECORD) || names.includes(NEXT_BACKUP)) return;
-  // An interrupted first update leaves this.
-  if (contentsIn(names).every((name) => name === STAGED_BACKUP)) return;
   const message = `${dir} is not a backup, or one of an older version of memoir: give a folder that does not exist`;
   throw new MemoirError('LogNotEmpty', message, { file: dir });
 }
@@ -99,6 +97,8 @@ async function updateLocked(settings: FolderCopySettings, read: ReadSource, dir:
     const { floor, head } = source.log;
     if (backup !== undefined) await checkSource(source, backup);
     checkExists(source);
+    // Or the folder would pass as an empty log if this process is killed.
+    if (backup === undefined) await writeAtomically(disk, dir, UNFINISHED, []);
     await replaceBackup(settings, source, dir);
     return { dir, floor, head, copied: head + 1 - floor, isReplaced: backup !== undefined };
   });

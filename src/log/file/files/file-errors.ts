@@ -3,10 +3,12 @@ import { messageOf } from '../../../platform/error-message.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { hasCode } from '../host/disk.js';
 import { SegmentError } from '../segments/segment-reader.js';
+import { UNFINISHED } from './file-names.js';
 
 /** Converts a fault in a file to an error; returns any other error unchanged. */
 export function damagedError(error: unknown, file: string, offset: number): unknown {
   if (!(error instanceof ValueError)) return error;
+  if (file.endsWith(UNFINISHED)) return unfinishedCopyError(file.slice(0, -UNFINISHED.length - 1));
   const byte = error instanceof SegmentError ? error.byte : 0;
   const why = error.cause === undefined ? '' : `: ${messageOf(error.cause)}`;
   const what =
@@ -20,6 +22,11 @@ export function damagedError(error: unknown, file: string, offset: number): unkn
     offset,
     ...(error.cause !== undefined && { cause: error.cause }),
   });
+}
+
+export function unfinishedCopyError(dir: string): MemoirError {
+  const message = `a backup or restore into ${dir} has not finished: wait for it, or repeat it if it was interrupted`;
+  return new MemoirError('Damaged', message, { file: `${dir}/${UNFINISHED}`, byte: 0 });
 }
 
 /** The error for a write that certainly did not happen. */

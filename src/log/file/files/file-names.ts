@@ -51,6 +51,11 @@ export function temporaryFilesIn(names: readonly string[]): readonly string[] {
   return names.filter((name) => TEMPORARY_NAME.test(name) || isRemovedFile(name));
 }
 
+/** True for the files of a folder into which a copy is being made, or was when its process ended. */
+export function isUnfinishedCopy(names: readonly string[]): boolean {
+  return names.includes(UNFINISHED) && !names.includes(NEXT_BACKUP);
+}
+
 export function isRemovedFile(name: string): boolean {
   return /^removed\.[0-9a-f]{8}\.tmp$/.test(name);
 }

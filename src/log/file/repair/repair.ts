@@ -8,8 +8,8 @@ import { correctTimes } from './correct-times.js';
 import { asideFolder, finishReplacement } from '../recovery/replacement-files.js';
 import { finishReset } from '../recovery/log-reset.js';
 import { readShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-marker.js';
-import { checkAccess, damagedError, toMemoirError } from '../files/file-errors.js';
-import { resetSnapshotsIn, segmentsIn } from '../files/file-names.js';
+import { checkAccess, damagedError, toMemoirError, unfinishedCopyError } from '../files/file-errors.js';
+import { isUnfinishedCopy, resetSnapshotsIn, segmentsIn } from '../files/file-names.js';
 import type { FileReport, IntactSegment } from './file-report.js';
 import type { Host } from '../host/host.js';
 import { fencedDisk } from '../lock/fenced-disk.js';
@@ -77,6 +77,8 @@ export async function repairLocked(
   needsState = false,
 ): Promise<LogRepair> {
   const { disk } = host;
+  // A repair would make a log of the part that is there.
+  if (isUnfinishedCopy(await disk.list(dir))) throw unfinishedCopyError(dir);
   await finishReplacement(disk, dir);
   await refuseNewerFormat(disk, dir);
   const { report: before } = await inspectLog(host, dir, codecs, needsState);

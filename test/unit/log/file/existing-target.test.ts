@@ -57,7 +57,10 @@ describe.each([
       };
       isComplete = await copy(from, to, { disk }).then(Boolean, () => false);
       if (!isComplete) {
-        await expect(fileLog({ dir: `${to}-restored` }).restore(to)).rejects.toThrow(/no log|log-0+\.avro/);
+        await expect(fileLog({ dir: `${to}-restored` }).restore(to)).rejects.toThrow(/no log|has not finished/);
+        if (step > 0)
+          for (const call of ['open', 'repair'] as const)
+            await expect(fileLog({ dir: to })[call]()).rejects.toThrow('has not finished');
         await copy(from, to, {});
       }
       expect(await idsIn(fileLog({ dir: to }))).toEqual([1, 2]);
@@ -80,4 +83,14 @@ describe.each([
     expect(opened).toMatchObject([{ code: 'LogLocked' }]);
     await expect(copy(from, to, {})).rejects.toMatchObject({ code: 'LogNotEmpty' });
   });
+});
+
+it('takes a first update of a backup for no log until it is complete', async () => {
+  const { from, to } = await prepare();
+  const makeDir = (path: string) => (path === to ? Promise.resolve() : Promise.reject(new Error('killed')));
+  const killed = fileLog({ dir: from, host: { disk: { ...systemDisk(), makeDir } } });
+  await expect(killed.updateBackup(to)).rejects.toThrow('killed');
+  await expect(fileLog({ dir: to }).follow()).rejects.toThrow('has not finished');
+  await fileLog({ dir: from }).updateBackup(to);
+  expect(await idsIn(fileLog({ dir: to }))).toEqual([1, 2]);
 });
