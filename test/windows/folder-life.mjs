@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, afterEach, test } from 'node:test';
+import { afterEach, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
@@ -57,11 +57,6 @@ function filesWith(folder, text) {
 }
 
 afterEach(() => assert.deepEqual(errors.splice(0), []));
-after(async () => {
-  await Promise.all(children.map(kill));
-  await store?.close();
-  rmSync(root, { recursive: true, maxRetries: 5 });
-});
 
 await test('runs on Windows', () => assert.equal(process.platform, 'win32'));
 
@@ -202,3 +197,8 @@ await test('keeps many stores apart, and exports, imports and deletes them', asy
   for (const name of names) assert.deepEqual(await teams.use(name, idsOf), [name]);
   await teams.close();
 });
+
+// Not in a hook: that of the whole file runs only once nothing keeps this process alive.
+await Promise.all(children.map(kill));
+await store?.close();
+rmSync(root, { recursive: true, maxRetries: 5 });
