@@ -53,7 +53,7 @@ function run(cwd, command, ...args) {
   const { status, error } = spawnSync(command, args, options);
   closeSync(output);
   process.stdout.write(readFileSync(path));
-  if (status !== 0) throw error ?? new Error(`${command} ended with status ${status}`);
+  if (error !== undefined || status !== 0) throw error ?? new Error(`${command} ended with status ${status}`);
 }
 
 try {
