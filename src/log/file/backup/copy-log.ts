@@ -55,7 +55,8 @@ async function copyAndVerify(
   const { disk } = host;
   const source = await copyUntilConsistent(settings, from, partial);
   checkComplete(from, source.missing);
-  if (kind === 'restore' && source.lineage === '') throw new Error('the source has no log');
+  if (kind === 'restore' && (await disk.list(partial)).length === 0 && !source.hasMarker)
+    throw new Error('the source has no log');
   // Opening the copy drops a torn write at its end.
   const copy = await openFileLog({ ...settings, dir: partial, isCopy: true });
   await copy.close();
@@ -80,6 +81,8 @@ async function copyAndVerify(
 interface CopiedLog extends Omit<BackupRecord, 'head'> {
   /** Where its shutdown marker or manifest says that it ends; 0 without them. */
   readonly markedHead: number;
+  /** A log without entries may have nothing else. */
+  readonly hasMarker: boolean;
   readonly missing: readonly string[];
 }
 
@@ -152,6 +155,7 @@ async function copyFiles(disk: Disk, from: string, to: string): Promise<CopiedLo
     lineage: record?.lineage ?? marker?.lineage ?? header?.lineage ?? '',
     erasure: record?.erasure ?? header?.erasure ?? 0,
     markedHead: Math.max(marker?.offset ?? 0, record?.manifest?.head ?? 0),
+    hasMarker: marker !== undefined,
     missing,
   };
 }
