@@ -4,6 +4,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import { runSteps, settled, type Steps } from '../../../platform/steps.js';
 import type { EntryRef } from '../segments/hash-chain.js';
 import { hasCode, type Disk, type SyncDisk } from '../host/disk.js';
+import { checkAccess } from '../files/file-errors.js';
 import { SHUTDOWN_MARKER } from '../files/file-names.js';
 import { parseDigest } from '../segments/segment-header.js';
 import { createSteps, readIfExists, writeTemporary } from '../files/atomic-write.js';
@@ -35,6 +36,14 @@ export async function readShutdownMarker(disk: Disk, dir: string): Promise<Shutd
   throw new MemoirError('Damaged', `${path} is damaged. Call \`repair\` to keep the valid entries`, {
     file: path,
     byte: 0,
+  });
+}
+
+/** As `readShutdownMarker`, but returns `unreadable` for a damaged marker. @throws (rejects) `LogRefused` */
+export function readMarkerIfIntact(disk: Disk, dir: string): Promise<ShutdownMarker | 'unreadable' | undefined> {
+  return readShutdownMarker(disk, dir).catch((error: unknown) => {
+    checkAccess(dir, error);
+    return 'unreadable' as const;
   });
 }
 

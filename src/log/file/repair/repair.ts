@@ -7,8 +7,8 @@ import { NewerFormatError, readSegmentHeader } from '../segments/segment-header.
 import { correctTimes } from './correct-times.js';
 import { asideFolder, finishReplacement } from '../recovery/replacement-files.js';
 import { finishReset } from '../recovery/log-reset.js';
-import { readShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-marker.js';
-import { checkAccess, damagedError, toMemoirError, unfinishedCopyError } from '../files/file-errors.js';
+import { readMarkerIfIntact, writeShutdownMarker } from '../recovery/shutdown-marker.js';
+import { damagedError, toMemoirError, unfinishedCopyError } from '../files/file-errors.js';
 import { isUnfinishedCopy, resetSnapshotsIn, segmentsIn } from '../files/file-names.js';
 import type { FileReport, IntactSegment } from './file-report.js';
 import type { Host } from '../host/host.js';
@@ -86,10 +86,7 @@ export async function repairLocked(
   if (before.isWhole) return { before, after: before, dropped: [] };
   await removeManifest(disk, dir);
   await cleanUpFolder(disk, dir);
-  const old = await readShutdownMarker(disk, dir).catch((error: unknown) => {
-    checkAccess(dir, error);
-    return 'unreadable' as const;
-  });
+  const old = await readMarkerIfIntact(disk, dir);
   if (old !== 'unreadable') await finishReset(disk, dir, old);
   const { report, range, files } = await inspectLog(host, dir, codecs, needsState);
   const { last, segments } = range;

@@ -8,7 +8,7 @@ import { retryReading } from '../backup/retry-reading.js';
 import { verifyIndexes, type IndexReport } from '../segment-indexes/verify-indexes.js';
 import { logFilesOf, type LogFiles } from '../recovery/log-reset.js';
 import { isReplacing } from '../recovery/replacement-files.js';
-import { readShutdownMarker, type ShutdownMarker } from '../recovery/shutdown-marker.js';
+import { readMarkerIfIntact, type ShutdownMarker } from '../recovery/shutdown-marker.js';
 import { checkAccess, unreadableError } from '../files/file-errors.js';
 import type { FileReport } from './file-report.js';
 import type { Host } from '../host/host.js';
@@ -87,11 +87,7 @@ export async function inspectLog(
 ): Promise<InspectedLog> {
   // Before the files, to which an update may add.
   const record = await readCompletedBackup(host.disk, dir).catch((error: unknown) => checkAccess(dir, error));
-  const readMarker = () =>
-    readShutdownMarker(host.disk, dir).catch((error: unknown) => {
-      checkAccess(dir, error);
-      return 'unreadable' as const;
-    });
+  const readMarker = () => readMarkerIfIntact(host.disk, dir);
   const marker = await readMarker();
   const names = await host.disk.list(dir).catch((cause: unknown) => {
     throw unreadableError(dir, cause);
