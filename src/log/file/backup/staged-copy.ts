@@ -2,7 +2,7 @@
 //
 // A new target is that folder, renamed. An existing one stays, since it may be a mount point, a link or the working
 // folder, and its owner and permissions protect the data. It is locked, and has the file `UNFINISHED` from before the
-// copy begins until all files are in place. So what a killed process leaves is no log, and the next copy clears it.
+// copy begins until all files are in place. After a crash, the folder does not open, and the next copy clears it.
 import { dirname, join } from 'node:path';
 
 import { MemoirError } from '../../../platform/errors.js';

@@ -97,7 +97,7 @@ async function updateLocked(settings: FolderCopySettings, read: ReadSource, dir:
     const { floor, head } = source.log;
     if (backup !== undefined) await checkSource(source, backup);
     checkExists(source);
-    // Or the folder would pass as an empty log if this process is killed.
+    // Without this file, the folder would open as an empty log after a crash.
     if (backup === undefined) await writeAtomically(disk, dir, UNFINISHED, []);
     await replaceBackup(settings, source, dir);
     return { dir, floor, head, copied: head + 1 - floor, isReplaced: backup !== undefined };

@@ -141,7 +141,7 @@ export async function cleanUpFolder(disk: Disk, dir: string): Promise<void> {
   const names = await disk.list(dir);
   for (const name of replacedFilesIn(names)) {
     const path = `${dir}/${name}`;
-    // On Windows, the list has the name in either case.
+    // On Windows, `list` includes the name even if only the replaced file exists.
     if (disk.exists?.(path) ?? names.includes(name)) await removeIfExists(disk, path + REPLACED_SUFFIX);
     else await disk.rename(path + REPLACED_SUFFIX, path);
   }

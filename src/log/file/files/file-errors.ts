@@ -58,7 +58,7 @@ export function checkAccess(path: string, error: unknown): undefined {
 }
 
 export function unreadableError(path: string, cause: unknown): MemoirError {
-  // Damaged files are set aside.
+  // Not `Damaged`: callers would set the file aside.
   if (isAccessError(cause)) return refusedError(`cannot read ${path}`, cause);
   const message = `cannot read ${path}: ${messageOf(cause)}. Check the disk`;
   return new MemoirError('Damaged', message, { file: path, byte: 0, cause });

@@ -14,7 +14,7 @@ import { ignoringErrors, temporaryName } from '../files/atomic-write.js';
 import { isRemovedFile, REMOVED, REPLACED_SUFFIX, replacedFilesIn } from '../files/file-names.js';
 import { forwardingDisk, hasCode, type Disk, type DiskFile, type FileIdentity, type SyncDisk } from './disk.js';
 
-/** The waits before a refused call is repeated, in ms. Together they are shorter than the silence that loses a lock. */
+/** The waits before a refused call is repeated, in ms. Their sum is below the takeover timeout of the lock. */
 const WAITS_MS = [1, 10, 50, 100, 250, 500, 1000, 2000];
 
 /** libuv reports a sharing violation as `EBUSY`, and denied access, such as to an open target, as `EPERM`. */
@@ -86,7 +86,7 @@ class WindowsFiles {
 
   *remove(path: string): Steps<void> {
     if (isRemovedFile(path.slice(nameStart(path)))) return yield* this.#removeLeftover(path);
-    // First, or the next writer would take it for the file.
+    // Remove this first, or the next writer would restore the file from it.
     yield* this.#discardIfExists(path + REPLACED_SUFFIX);
     yield* this.#discard(path);
   }

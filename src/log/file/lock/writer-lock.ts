@@ -129,7 +129,7 @@ export class WriterLock {
   static async start(host: Host, path: string, file: DiskFile, record: LockRecord): Promise<WriterLock> {
     const lock = new WriterLock(host, path, file, record);
     try {
-      // Some systems give the time of the last write as that of the creation, which shows only right after a write.
+      // Some systems report the last write as the creation time. `#identify` detects that only right after a write.
       await lock.#write();
       await lock.#identify();
       await lock.#write();

@@ -1,4 +1,4 @@
-/** Transactions and `close` end, whatever becomes of the database. */
+/** Transactions and `close` do not hang when the database fails or stops answering. */
 import * as t from 'io-ts';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
